@@ -17,8 +17,9 @@ import { stderrLogger } from "./observe/format.ts";
 import { guardedLogger } from "./observe/logger.ts";
 import { outsideTraces } from "./observe/trace-context.ts";
 import { untilEnded } from "./portable/held-task.ts";
+import { scan, scanHistory, scanKeys } from "./portable/key-scans.ts";
 import { KeyUpdater } from "./portable/key-updater.ts";
-import { withLock } from "./portable/with-lock.ts";
+import { withClaim, withPermitOf } from "./portable/with-claim.ts";
 import { PEER_BASE } from "./rpc/base-route.ts";
 import type { Isolation } from "./peers/isolation.ts";
 import type { CallOptions, Clock } from "./runtime/runtime.ts";
@@ -236,6 +237,25 @@ export class Hedgerow implements api.HedgerowNode {
     });
   }
 
+  getEntry(key: string, options?: CallOptions): Promise<LogEntry | undefined> {
+    return this.#call("get", async () => {
+      checkArguments("getEntry", { key }, options, OPTIONS_OF.call);
+      return (await this.core.log.get(key, options))[0];
+    });
+  }
+
+  scan(prefix: string, options?: CallOptions): AsyncIterableIterator<LogEntry> {
+    return scan(this, prefix, options);
+  }
+
+  scanKeys(prefix: string, options?: CallOptions): AsyncIterableIterator<string> {
+    return scanKeys(this, prefix, options);
+  }
+
+  history(key: string, options?: CallOptions): AsyncIterableIterator<LogEntry> {
+    return scanHistory(this, key, options);
+  }
+
   getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>> {
     return this.#call("get", () => {
       checkArguments("getPage", { key }, options, OPTIONS_OF.getPage);
@@ -362,7 +382,7 @@ export class Hedgerow implements api.HedgerowNode {
   ): Promise<T> {
     checkArguments("withLock", { name, work }, options, OPTIONS_OF.withLock);
     const { timeoutMs, signal, ...terms } = options ?? {};
-    return await withLock(this.lock(name, terms), work, { timeoutMs, signal });
+    return await withClaim(this.lock(name, terms).acquire({ timeoutMs, signal }), work);
   }
 
   whileLocked(
@@ -376,7 +396,7 @@ export class Hedgerow implements api.HedgerowNode {
     return outsideTraces(() => this.core.tasks.locked.add(lock, task));
   }
 
-  semaphore(name: string, limit: number): api.Semaphore {
+  semaphore(name: string, limit: number): api.ClusterSemaphore {
     checkArguments("semaphore", { name, limit });
     const semaphore = this.core.semaphores.semaphore(name, limit);
     const take = (how: "acquire" | "tryAcquire") => (call?: api.PermitOptions) =>
@@ -384,7 +404,10 @@ export class Hedgerow implements api.HedgerowNode {
         checkArguments(how, {}, call, OPTIONS_OF.acquirePermit);
         return semaphore[how](call);
       });
-    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+    const acquire = take("acquire");
+    const newOwner = () => `${this.address}/${this.parts.runtime.random.id()}`;
+    const withPermit = withPermitOf(acquire, newOwner);
+    return { name, limit, withPermit, acquire, tryAcquire: take("tryAcquire") };
   }
 
   locks(options?: api.ClaimListOptions): Promise<api.ClaimsInfo> {
@@ -469,9 +492,9 @@ export class Hedgerow implements api.HedgerowNode {
     return this.core.owners.messages.owned(key);
   }
 
-  observeOwned(observer: OwnedObserver): () => void {
-    checkArguments("observeOwned", { observer });
-    return this.core.owners.observe(observer);
+  observeOwned(observer: OwnedObserver, options?: api.ObserveOwnedOptions): () => void {
+    checkArguments("observeOwned", { observer }, options, OPTIONS_OF.observeOwned);
+    return this.core.owners.observe(observer, options);
   }
 
   whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void {

@@ -31,8 +31,17 @@ export type {
   ValueChange,
   VersionPage,
 } from "./api/keys.ts";
+export type {
+  Handler,
+  HandlerContext,
+  HandlerReply,
+  KeyContext,
+  SendContext,
+} from "./api/handlers.ts";
+export { jsonOf, textOf } from "./portable/message-data.ts";
 export type { LeaderTerm, StepDownOptions, StepDownResult } from "./api/leader.ts";
 export type {
+  ClusterSemaphore,
   HeldLock,
   HeldPermit,
   Lock,
@@ -68,6 +77,7 @@ export type {
   KeyHandler,
   KeyOwners,
   KeySet,
+  ObserveOwnedOptions,
   OwnedChange,
   OwnedKey,
   OwnedObserver,

@@ -271,7 +271,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   runtimes: {
     files: [
       OLDEST_BUN,
-      ...inFolder("repo/package", "connect", "attach"),
+      ...inFolder("repo/package", "connect", "attach", "close-on-signal"),
       FAKE_TIMERS,
       FROZEN_NODE,
       "test/unit/client/slow/node-http.test.ts",

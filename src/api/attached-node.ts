@@ -2,9 +2,8 @@ import type { ShardView } from "../hashing/node.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { ClusterClient } from "./cluster.ts";
 import type { ClusterMember } from "./cluster-member.ts";
+import type { Handler, HandlerContext, KeyContext, SendContext } from "./handlers.ts";
 import type { MemberInfo } from "./members.ts";
-import type { MessageHandler } from "./messages.ts";
-import type { KeyHandler } from "./owners.ts";
 
 /**
  * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
@@ -53,12 +52,12 @@ export interface AttachedSharder {
 
 /** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`. */
 export interface AttachHandlers {
-  /** Handles `send` while this process leads. */
-  readonly onSend?: MessageHandler | undefined;
+  /** Handles `send` while this process leads. Its context is the leader's fence. */
+  readonly onSend?: Handler<SendContext<AttachedNode>> | undefined;
   /** Handles `broadcast`, in every process that has this handler. */
-  readonly onBroadcast?: MessageHandler | undefined;
+  readonly onBroadcast?: Handler<HandlerContext<AttachedNode>> | undefined;
   /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
-  readonly onKey?: KeyHandler | undefined;
+  readonly onKey?: Handler<KeyContext<AttachedNode>> | undefined;
   /** Called when this process may have missed a broadcast. Drop your caches here. */
   readonly onGap?: (() => unknown) | undefined;
 }

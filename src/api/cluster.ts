@@ -18,7 +18,7 @@ import type {
   ValueChange,
   VersionPage,
 } from "./keys.ts";
-import type { HeldLock, Lock, LockOptions, LockTenure, Semaphore } from "./locks.ts";
+import type { ClusterSemaphore, HeldLock, Lock, LockOptions, LockTenure } from "./locks.ts";
 import type { MemberInfo } from "./members.ts";
 import type { BroadcastOptions, BroadcastReply, Bytes } from "./messages.ts";
 import type {
@@ -70,7 +70,7 @@ export interface Cluster extends AsyncDisposable {
    * Has the default timeout and the errors of `put`.
    *
    * @example
-   * const [entry] = await cluster.get("greeting");
+   * const entry = await cluster.getEntry("greeting");
    * if (entry !== undefined) await cluster.delete("greeting", { ifVersion: entry.version });
    */
   delete(key: string, options?: DeleteOptions): Promise<PutResult>;
@@ -110,6 +110,38 @@ export interface Cluster extends AsyncDisposable {
    */
   transaction(transaction: Transaction, options?: TransactionOptions): Promise<PutResult>;
   /**
+   * Reads the newest version of `key`; undefined if the key is absent or deleted. Throws `invalid_argument`,
+   * `too_large`, `unavailable`, `timeout`, `canceled`, `stopped`.
+   *
+   * @example
+   * const greeting = (await cluster.getEntry("greeting"))?.value ?? "hello";
+   */
+  getEntry(key: string, options?: CallOptions): Promise<LogEntry | undefined>;
+  /**
+   * Yields the entries whose keys begin with `prefix`, from all pages of `list`. It reads a page when the loop needs it,
+   * and `timeoutMs` applies to each page. Throws the errors of `list`: a slow loop may get `expired`.
+   *
+   * @example
+   * for await (const { key, value } of cluster.scan("flags/")) console.log(key, value);
+   */
+  scan(prefix: string, options?: CallOptions): AsyncIterableIterator<LogEntry>;
+  /**
+   * Yields the keys that begin with `prefix`, from all pages of `keys`. It may miss a key that is written meanwhile.
+   * `timeoutMs` applies to each page. Throws the errors of `getEntry`.
+   *
+   * @example
+   * for await (const key of cluster.scanKeys("orders/")) console.log(key);
+   */
+  scanKeys(prefix: string, options?: CallOptions): AsyncIterableIterator<string>;
+  /**
+   * Yields the versions of `key` back to its last purge, newest first, from all pages of `getPage`. Deletions are
+   * entries with `deleted`. `timeoutMs` applies to each page. Throws the errors of `getEntry`.
+   *
+   * @example
+   * for await (const { value, deleted } of cluster.history("greeting")) console.log(deleted ? "deleted" : value);
+   */
+  history(key: string, options?: CallOptions): AsyncIterableIterator<LogEntry>;
+  /**
    * Reads versions of `key` from the store, newest first. By default it returns only the newest version, or an empty
    * array if the key is absent or deleted. With a positive `limit` or -1 it returns the history back to the last purge,
    * in which deletions are entries with `deleted`.
@@ -120,7 +152,7 @@ export interface Cluster extends AsyncDisposable {
    */
   get(key: string, options?: GetOptions): Promise<LogEntry[]>;
   /**
-   * Reads versions of `key` in pages of at most 1 MiB, but at least one version. Use it for keys with long histories.
+   * Reads versions of `key` in pages of at most 1 MiB, but at least one version. `history` reads all pages.
    * The pages may miss a `noAppend` value that is replaced while they are read.
    *
    * @example
@@ -211,7 +243,7 @@ export interface Cluster extends AsyncDisposable {
    *
    * @example
    * const reply = await cluster.send("hello", { timeoutMs: 5_000 });
-   * console.log(new TextDecoder().decode(reply));
+   * console.log(textOf(reply));
    */
   send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;
   /**
@@ -221,7 +253,7 @@ export interface Cluster extends AsyncDisposable {
    *
    * @example
    * const reply = await cluster.sendToOwner("document-1", "a new line");
-   * console.log(new TextDecoder().decode(reply));
+   * console.log(textOf(reply));
    */
   sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
   /**
@@ -250,7 +282,7 @@ export interface Cluster extends AsyncDisposable {
    *
    * @example
    * await cluster.withLock("orders", async (held) => {
-   *   const [orders] = await cluster.get("orders", { signal: held.signal }); // aborts if the lock is lost
+   *   const orders = await cluster.getEntry("orders", { signal: held.signal }); // aborts if the lock is lost
    *   await cluster.put("orders", `${Number(orders?.value ?? 0) + 1}`, { fence: held });
    * });
    */
@@ -270,7 +302,7 @@ export interface Cluster extends AsyncDisposable {
    *
    * @example
    * cluster.whileLocked("orders", async (held) => {
-   *   const fromId = (await cluster.get("orders-done"))[0]?.value ?? ""; // the position survives a crash
+   *   const fromId = (await cluster.getEntry("orders-done"))?.value ?? ""; // the position survives a crash
    *   for await (const order of cluster.watch("orders", { fromId, signal: held.signal })) {
    *     console.log(order.value);
    *     await cluster.put("orders-done", order.id, { fence: held });
@@ -279,15 +311,14 @@ export interface Cluster extends AsyncDisposable {
    */
   whileLocked(name: string, task: (held: LockTenure) => unknown, options?: LockOptions): () => void;
   /**
-   * Returns a semaphore with `limit` permits. Call `acquire` to get one. Callers may use different limits, as during a
-   * rolling update: a caller gets a permit while fewer than its own limit are held. Throws `invalid_argument` for a
-   * name with whitespace.
+   * Returns a semaphore with `limit` permits. Call `withPermit` or `acquire` to get one. Callers may use different
+   * limits, as during a rolling update: a caller gets a permit while fewer than its own limit are held. Throws
+   * `invalid_argument` for a name with whitespace.
    *
    * @example
-   * const running = cluster.semaphore("exports", 3);
-   * await using permit = await running.acquire({ owner: "orders" });
+   * await cluster.semaphore("exports", 3).withPermit(() => console.log("one of at most three"));
    */
-  semaphore(name: string, limit: number): Semaphore;
+  semaphore(name: string, limit: number): ClusterSemaphore;
   /**
    * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job stops or
    * crashes, another node runs it again, with `attempt` 2. If several scheduled times were missed, only the last one is
@@ -385,7 +416,8 @@ export interface ClusterClient extends Cluster {
    *
    * @example
    * const client = connect("http://127.0.0.1:9090");
-   * process.once("SIGTERM", () => client.close());
+   * await client.put("greeting", "hello");
+   * await client.close();
    */
   close(): Promise<void>;
 }

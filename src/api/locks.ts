@@ -104,8 +104,27 @@ export interface Semaphore {
   tryAcquire(options?: PermitOptions): Promise<HeldPermit>;
 }
 
+/** The result of `semaphore(name, limit)`. */
+export interface ClusterSemaphore extends Semaphore {
+  /**
+   * Waits for a permit, calls `work`, and releases the permit when the work has ended. Returns the work's result. Each
+   * call has an owner of its own unless you give one, so one process can hold several permits. Throws the errors of
+   * `work` and of `acquire`, and `claim_lost` if the permit was lost before the work returned. `timeoutMs` and `signal`
+   * limit only the wait.
+   *
+   * @example
+   * await cluster.semaphore("exports", 3).withPermit(async ({ signal }) => {
+   *   await fetch("http://127.0.0.1:3001/export", { signal }); // aborts if the permit is lost
+   * });
+   */
+  withPermit<T>(work: (permit: HeldPermit) => T | Promise<T>, options?: PermitOptions): Promise<T>;
+}
+
 export interface PermitOptions extends CallOptions {
-  /** Name of the permit's owner. Each owner can hold one permit. Default: the node's address. */
+  /**
+   * Name of the permit's owner. Each owner can hold one permit. Default: a new name for each call of `withPermit`; else
+   * the node's address, or one name for all calls of a client.
+   */
   readonly owner?: string | undefined;
   /**
    * Keeps the permit when this process ends, because the work runs elsewhere. The permit is then free when its lease

@@ -26,6 +26,11 @@ export type MembersObserver = (members: readonly MemberInfo[]) => unknown;
 export interface ObserveOptions {
   /** Calls the observer only when the set of participants has changed. Default false. */
   readonly participantsOnly?: boolean | undefined;
+  /**
+   * Also calls the observer with the present members, directly after `observe` has returned. A process that has not
+   * attached yet gets that call with its first list of members. Default false.
+   */
+  readonly initial?: boolean | undefined;
 }
 
 export interface MembersChange {

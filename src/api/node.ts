@@ -55,7 +55,7 @@ export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
    *
    * @example
    * for await (const reply of node.streamToLeader(["one", "two"])) {
-   *   console.log(new TextDecoder().decode(reply));
+   *   console.log(textOf(reply));
    * }
    */
   streamToLeader(input: StreamInput, options?: StreamOptions): AsyncIterableIterator<Uint8Array>;

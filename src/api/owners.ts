@@ -33,7 +33,7 @@ export interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
    *   for (const key of cache.keys()) if (lost.has(key)) cache.delete(key);
    * });
    */
-  observeOwned(observer: OwnedObserver): () => void;
+  observeOwned(observer: OwnedObserver, options?: ObserveOwnedOptions): () => void;
   /**
    * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, its
    * signal aborts, and it runs again after 1 s, then with back-off up to a minute. Ends when you call the returned
@@ -41,7 +41,7 @@ export interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
    *
    * @example
    * node.whileOwner("acme", async (owned) => {
-   *   const fromId = (await node.get("done/acme"))[0]?.value ?? ""; // the position survives a crash
+   *   const fromId = (await node.getEntry("done/acme"))?.value ?? ""; // the position survives a crash
    *   for await (const order of node.watch("orders/acme", { fromId, signal: owned.signal })) {
    *     console.log(order.value);
    *     await node.put("done/acme", order.id, { fence: owned });
@@ -91,3 +91,11 @@ export interface OwnedChange {
 }
 
 export type OwnedObserver = (change: OwnedChange) => unknown;
+
+export interface ObserveOwnedOptions {
+  /**
+   * First calls the observer with the keys that this node owns already as `gained`, directly after `observeOwned` has
+   * returned. There is no such call if the node owns none. Default false.
+   */
+  readonly initial?: boolean | undefined;
+}

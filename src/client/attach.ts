@@ -13,13 +13,13 @@ import { WEB_PLATFORM } from "./connect.ts";
  * With `background` it returns at once, and throws only `invalid_argument`.
  *
  * @example
- * const attached = await attach("http://127.0.0.1:9090", {
+ * await attach("http://127.0.0.1:9090", {
+ *   closeOnSignal: true,
  *   async onKey(line, owned) {
- *     await attached.put(owned.key, new TextDecoder().decode(line), { fence: owned });
+ *     await owned.node.put(owned.key, textOf(line), { fence: owned });
  *     return "saved";
  *   },
  * });
- * process.once("SIGTERM", () => attached.close());
  */
 export function attach(address: string, options?: AttachOptions): Promise<AttachedNode> {
   return AttachedCluster.open(address, options, WEB_PLATFORM);

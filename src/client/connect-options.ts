@@ -2,6 +2,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { usageError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { hasSignals } from "../runtime/signals.ts";
 import { isBytes, isObject, kindOf } from "../runtime/value-kinds.ts";
 import type { OpenResultShortcut } from "./attach/attachment-calls.ts";
 import type { Fetch, HttpClient } from "./transport/http-client.ts";
@@ -22,6 +23,13 @@ export interface ConnectOptions extends Pick<
    * again here. Called again until a call succeeds.
    */
   readonly onEphemeralLost?: (() => unknown) | undefined;
+  /**
+   * Closes the client at SIGTERM and SIGINT (Ctrl-C), and then lets the signal end the process. Errors of the calls that
+   * the close interrupts need no handling. If the program listens for the signal by `process.on` or `process.once`, the
+   * client still closes at once, but leaves the end of the process to that listener. Signals do not reach a `Worker`.
+   * Throws `invalid_argument` in browsers. Default false.
+   */
+  readonly closeOnSignal?: boolean | undefined;
   /** Connect's interceptors, which see each attempt. */
   readonly interceptors?: readonly Interceptor[] | undefined;
   /** Sends all requests, such as through a forward proxy. Excludes `tls`. Default: HTTP/2 on Node and Bun, else `fetch`. */
@@ -87,6 +95,7 @@ const OPTIONS: Readonly<Record<Exclude<keyof ConnectOptions, "addresses">, Optio
     (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name])),
   ],
   onEphemeralLost: CALLBACK_RULE,
+  closeOnSignal: BOOLEAN_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: CALLBACK_RULE,
   shareRequests: BOOLEAN_RULE,
@@ -117,7 +126,11 @@ export function checkClientKinds(
   ownRules: Rules,
 ): void {
   checkAll(what, "", { ...ownRules, ...OPTIONS }, options);
-  const { tls, fetch } = options;
+  const { tls, fetch, closeOnSignal } = options;
+  if (closeOnSignal === true && !hasSignals())
+    throw usageError(
+      `${what}: closeOnSignal works only on Node, Bun and Deno: drop it, and call close`,
+    );
   if (tls === undefined) return;
   checkAll(what, "tls.", TLS_OPTIONS, tls);
   if (fetch !== undefined) throw usageError(`${what}: tls and fetch exclude each other: drop one`);

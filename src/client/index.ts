@@ -19,9 +19,24 @@ export type {
 } from "../api/keys.ts";
 export type { AttachedNode, AttachedSharder, AttachHandlers } from "../api/attached-node.ts";
 export type { ClusterMember } from "../api/cluster-member.ts";
+export type {
+  Handler,
+  HandlerContext,
+  HandlerReply,
+  KeyContext,
+  SendContext,
+} from "../api/handlers.ts";
+export { jsonOf, textOf } from "../portable/message-data.ts";
 export type { LeaderTerm } from "../api/leader.ts";
 export type { MemberInfo, MembersObserver, ObserveOptions } from "../api/members.ts";
-export type { KeyHandler, KeySet, OwnedChange, OwnedKey, OwnedObserver } from "../api/owners.ts";
+export type {
+  KeyHandler,
+  KeySet,
+  ObserveOwnedOptions,
+  OwnedChange,
+  OwnedKey,
+  OwnedObserver,
+} from "../api/owners.ts";
 export type {
   BroadcastOptions,
   BroadcastReply,
@@ -40,6 +55,7 @@ export type {
   WatchOptions,
 } from "../api/watches.ts";
 export type {
+  ClusterSemaphore,
   HeldLock,
   HeldPermit,
   Lock,

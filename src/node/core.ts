@@ -564,6 +564,7 @@ export class Core {
     return this.#observers.observe(
       (members) => observer(members.map(memberInfo)),
       options.participantsOnly ?? false,
+      options.initial === true ? this.#records() : undefined,
     );
   }
 

@@ -23,6 +23,7 @@ import type { CheckedOptions } from "./options/options.ts";
 import { NodeRoute } from "./node-route.ts";
 import { openNodeStore } from "./node-store.ts";
 import { ProcessNode } from "./process-nodes.ts";
+import { ProgramHandlers } from "./program-handlers.ts";
 import { checkSpillDir, warnOfMemory } from "./spill-capacity.ts";
 import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
@@ -75,7 +76,7 @@ const PROTECTIONS = !(typeof HEDGEROW_UNPROTECTED !== "undefined" && HEDGEROW_UN
  * Starts a node of this process. `make` creates the node from its parts. `isolation` can cut the node off. Throws as
  * `Hedgerow.start`.
  */
-export async function startNode<N extends { stop(): Promise<void> }>(
+export async function startNode<N extends HedgerowNode>(
   checked: StartOptions,
   call: CallOptions,
   make: (parts: NodeParts) => N,
@@ -90,7 +91,10 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   const http = opening.use(await checked.openHttp?.(runtime.clock));
   let node: N | null = null;
   const stopNode = async () => node?.stop();
-  const start = () => startParts(checked, { runtime, processNode, starting, isolation, stopNode });
+  using program = new ProgramHandlers(checked);
+  const { handlers } = program;
+  const context = { runtime, processNode, starting, isolation, stopNode, handlers };
+  const start = () => startParts(checked, context);
   const parts = await start().catch((error: unknown) => {
     if (!isSelectedPortTaken(checked, error)) throw error;
     starting.check();
@@ -99,6 +103,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   });
   opening.use(parts.opened);
   node = make({ ...parts, http, opened: opening.move() });
+  program.started(node, parts.core);
   return processNode.started(node);
 }
 
@@ -109,12 +114,13 @@ interface StartContext {
   readonly isolation: Isolation | undefined;
   /** Called after a fatal error. */
   readonly stopNode: () => Promise<void>;
+  readonly handlers: ProgramHandlers["handlers"];
 }
 
 /** Finds the node's address, and starts the parts that need the address. Closes the parts after an error. */
 async function startParts(
   checked: StartOptions,
-  { runtime, processNode, starting, isolation, stopNode }: StartContext,
+  { runtime, processNode, starting, isolation, stopNode, handlers }: StartContext,
 ): Promise<Omit<NodeParts, "http">> {
   const { logger, limits } = checked;
   const { signal } = starting;
@@ -155,6 +161,7 @@ async function startParts(
   const config: NodeConfig = {
     ...known,
     ...settings,
+    ...handlers,
     name: checked.name ?? address,
     protections: PROTECTIONS,
     onLeaderChange: (leads) => {

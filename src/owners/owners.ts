@@ -1,4 +1,4 @@
-import type { KeyHandler, OwnedObserver } from "../api/owners.ts";
+import type { KeyHandler, ObserveOwnedOptions, OwnedObserver } from "../api/owners.ts";
 import { HedgerowError } from "../errors.ts";
 import { OwnerService } from "../gen/hedgerow/v1/owners_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
@@ -198,7 +198,7 @@ export class Owners {
   }
 
   /** Calls `observer` when this node gains or loses keys, until the caller calls the returned function. */
-  observe(observer: OwnedObserver): () => void {
-    return this.#observers.observe(observer);
+  observe(observer: OwnedObserver, { initial = false }: ObserveOwnedOptions = {}): () => void {
+    return this.#observers.observe(observer, initial ? () => this.shardHolder.claims() : undefined);
   }
 }

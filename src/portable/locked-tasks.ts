@@ -2,9 +2,9 @@ import type { LockTenure } from "../api/locks.ts";
 import { errorFields } from "../errors.ts";
 import { anySignal, onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
-import { backoffMs } from "../runtime/runtime.ts";
+import { backoffMs, type CallOptions } from "../runtime/runtime.ts";
 import { HeldTask, type HeldTaskOptions, type TaskBackoff, untilEnded } from "./held-task.ts";
-import { type Acquirable, type Releasable, withLock } from "./with-lock.ts";
+import { withClaim } from "./with-claim.ts";
 
 /** Milliseconds that a stop waits for tasks. */
 const STOP_MS = 1_000;
@@ -12,6 +12,16 @@ const STOP_MS = 1_000;
 const PAUSE_MS = { first: 1_000, longest: 10_000 };
 /** Minimum milliseconds between two releases by a task that keeps failing. */
 const YIELD_EVERY_MS = 300_000;
+
+/** The part of a held lock that nodes and clients have in common. */
+interface Releasable extends LockTenure {
+  release(): Promise<void>;
+}
+
+interface Acquirable {
+  readonly name: string;
+  acquire(options: CallOptions): Promise<Releasable>;
+}
 
 /** The state that a task carries from one hold of its lock to the next. */
 interface YieldState {
@@ -32,7 +42,7 @@ export class LockedTasks {
   constructor(private readonly options: Omit<HeldTaskOptions, "onKeepsFailing">) {}
 
   /** The returned function aborts the task's signal. The lock is released when the task has ended. */
-  add(lock: Acquirable<Releasable>, task: (held: LockTenure) => unknown): () => void {
+  add(lock: Acquirable, task: (held: LockTenure) => unknown): () => void {
     const end = new AbortController();
     const loop = this.#run(lock, task, end.signal).finally(() => this.#loops.delete(end));
     this.#loops.set(end, loop);
@@ -46,7 +56,7 @@ export class LockedTasks {
   }
 
   async #run(
-    lock: Acquirable<Releasable>,
+    lock: Acquirable,
     task: (held: LockTenure) => unknown,
     ended: AbortSignal,
   ): Promise<void> {
@@ -58,7 +68,7 @@ export class LockedTasks {
     for (let failures = 0; !ended.aborted;) {
       try {
         const work = (held: Releasable) => this.#runWhileHeld(name, held, task, ended, state);
-        const backoff = await withLock(lock, work, { signal: ended });
+        const backoff = await withClaim(lock.acquire({ signal: ended }), work);
         if (backoff === null) continue;
         state = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
         failures = 0;

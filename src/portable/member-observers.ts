@@ -7,8 +7,8 @@ type Observer<Member> = (members: readonly Member[]) => unknown;
 interface Registration<Member> {
   readonly callback: Observer<Member>;
   readonly participantsOnly: boolean;
-  /** Participants as of the last call. */
-  participants: string;
+  /** Participants as of the last call; null until the call with the present members. */
+  participants: string | null;
   /** Whether a call is in progress, and whether the members have changed during that call. */
   busy: boolean;
   behind: boolean;
@@ -40,11 +40,23 @@ export class MemberObservers<Member extends { readonly name: string; readonly ad
     return [...this.#registrations].some(({ busy }) => busy);
   }
 
-  /** Adds an observer. `participantsOnly` ignores changes of other members. The returned function removes it. */
-  observe(callback: Observer<Member>, participantsOnly: boolean): () => void {
-    const participants = this.#participants();
+  /**
+   * Adds an observer. The returned function removes it. `participantsOnly` ignores changes of other members. With
+   * `present` the observer first gets these members, or the next list if there are none yet.
+   */
+  observe(
+    callback: Observer<Member>,
+    participantsOnly: boolean,
+    present?: readonly Member[],
+  ): () => void {
+    const participants = present === undefined ? this.#participants() : null;
     const registration = { callback, participantsOnly, participants, busy: false, behind: false };
     this.#registrations.add(registration);
+    if (present !== undefined && present.length > 0) {
+      this.#members = present;
+      // A notification that is due makes the first call.
+      if (!this.#due) void Promise.resolve().then(() => this.#call(registration));
+    }
     return () => this.#registrations.delete(registration);
   }
 

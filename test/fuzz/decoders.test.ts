@@ -71,6 +71,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "router/request-keys.ts": "http1.test.ts",
   "tls/authority.ts": "rows-node.test.ts",
   "peers/older-releases/batch-wire.ts": "peer-wire.test.ts",
+  "portable/message-data.ts":
+    "decodes a program's own message, and turns each failure into one error",
   "rpc/body-reader.ts": "http1.test.ts",
   "tls/certificates.ts": "decodes a CA that authority.ts has checked",
   "http/connect/open-call.ts": "alone/grpc.ts",

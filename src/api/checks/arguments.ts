@@ -45,6 +45,7 @@ const KINDS = {
   id: TEXT,
   if: ["an array of { key, version }", isObjectArray],
   ifVersion: TEXT,
+  initial: YES_NO,
   // A lone string or Uint8Array is rejected: it would be sent character by character, or byte by byte.
   input: [
     "an iterable of strings and Uint8Arrays, such as an array or an async generator",
@@ -129,7 +130,8 @@ export const OPTIONS_OF = {
   spill: ["memoryBytes", "diskBytes", "expiryMs"],
   schedule: ["timeZone", "attempts", "retries", "timeoutMs", "catchUp", "graceMs"],
   metrics: ["openMetrics"],
-  observe: ["participantsOnly"],
+  observe: ["participantsOnly", "initial"],
+  observeOwned: ["initial"],
 } as const satisfies Record<string, Names>;
 
 const WATCH: Names = ["fromId", "signal"];

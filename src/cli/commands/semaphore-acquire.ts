@@ -1,4 +1,5 @@
 import { permitCalls } from "../../client/cluster/claims/claim-calls.ts";
+import { OlderReleaseCheck } from "../../client/cluster/claims/older-release-check.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";
 import { HOLD_EXIT_HELP } from "../exit.ts";
@@ -36,7 +37,10 @@ export default command({
       releaseWords: ["semaphore", "acquire", "--limit", "1"],
       variable: "HEDGEROW_SEMAPHORE_OWNER",
       ...{ name, servers, command: argv, waitMs: wait, leftOver: release },
-      ...permitCalls({ name, limit, owner: owner ?? "" }),
+      ...permitCalls(
+        { name, limit, owner: owner ?? "" },
+        new OlderReleaseCheck(context.runtime.clock),
+      ),
     });
   },
 });

@@ -1,7 +1,8 @@
-import type { AttachedNode, AttachedSharder } from "../../api/attached-node.ts";
+import type { AttachedNode, AttachedSharder, AttachHandlers } from "../../api/attached-node.ts";
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";
+import { addNode } from "../../portable/handler-node.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
 import { callOf } from "../cluster/client-keys.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
@@ -10,6 +11,7 @@ import { RemoteCluster } from "../cluster/remote-cluster.ts";
 import type { Platform } from "../connect-options.ts";
 import { AttachedMember } from "./attached-member.ts";
 import { attachmentCallsOf } from "./attachment-calls.ts";
+import type { MemberHandlers } from "./delivery-runner.ts";
 
 /** A `RemoteCluster` with an `AttachedMember`. It checks arguments as a node does. Its methods are bound. */
 export class AttachedCluster extends RemoteCluster implements AttachedNode {
@@ -39,7 +41,10 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
     const isObserved = client.fetch !== undefined || interceptors.length > 0; // these see each call
     const shortcut = isObserved ? null : platform.openResultShortcut?.(calls.currentUrl, headers);
     this.attached = new AttachedMember({
-      ...{ runtime, logger, handlers, process: platform.worker || "client" },
+      runtime,
+      logger,
+      handlers: handlersWithNode(handlers, this),
+      process: platform.worker || "client",
       calls: attachmentCallsOf(calls, shortcut ?? null),
     });
   }
@@ -77,9 +82,9 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
     return this.attached.owned(key);
   };
 
-  readonly observeOwned: AttachedNode["observeOwned"] = (observer) => {
-    checkArguments("observeOwned", { observer });
-    return this.attached.observeOwned(observer);
+  readonly observeOwned: AttachedNode["observeOwned"] = (observer, options) => {
+    checkArguments("observeOwned", { observer }, options, OPTIONS_OF.observeOwned);
+    return this.attached.observeOwned(observer, options);
   };
 
   readonly members: AttachedNode["members"] = () => this.attached.members();
@@ -117,5 +122,16 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
         const { members } = await this.parts.client.lookUpSharder(request, callOf(options));
         return members.map(memberFromWire);
       }),
+  };
+}
+
+/** Gives the context of each handler its `node`. */
+function handlersWithNode(handlers: AttachHandlers, node: AttachedNode): MemberHandlers {
+  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  return {
+    onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
+    onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
+    onKey: onKey && ((data, context) => onKey(data, addNode(context, node))),
+    onGap,
   };
 }

@@ -1,7 +1,6 @@
-import type { AttachHandlers } from "../../api/attached-node.ts";
 import type { LeaderTerm } from "../../api/leader.ts";
 import type { MemberInfo, MembersObserver, ObserveOptions } from "../../api/members.ts";
-import type { OwnedKey, OwnedObserver } from "../../api/owners.ts";
+import type { ObserveOwnedOptions, OwnedKey, OwnedObserver } from "../../api/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { AttachResponse, MemberStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -19,7 +18,7 @@ import { UnknownMethod } from "../transport/connection.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 import { ClientAttachment } from "./client-attachment.ts";
 import type { AttachmentCalls } from "./attachment-calls.ts";
-import { DeliveryRunner } from "./delivery-runner.ts";
+import { DeliveryRunner, type MemberHandlers } from "./delivery-runner.ts";
 import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
 import { OfferedRoles, roleError, type RoleName } from "./offered-roles.ts";
@@ -39,7 +38,7 @@ export interface AttachedMemberOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly calls: AttachmentCalls;
-  readonly handlers: AttachHandlers;
+  readonly handlers: MemberHandlers;
   /** Name of the process in the node's log and status. */
   readonly process: string;
 }
@@ -99,7 +98,7 @@ export class AttachedMember {
   /** Attaches, and resolves at the stream's first response. Call `close` even if this fails. */
   async start(wait: CallOptions = {}): Promise<void> {
     const { clock } = this.options.runtime;
-    using waiting = new Operation(clock, "attach", wait, WAIT_MS);
+    using waiting = new Operation(clock, "attach", wait, WAIT_MS, this.#closing.signal);
     void this.#stayAttached();
     try {
       await waiting.race(this.#opened.promise);
@@ -161,9 +160,10 @@ export class AttachedMember {
     return this.#roles.add("owns", this.#tasks.whileOwner(key, task));
   }
 
-  observeOwned(observer: OwnedObserver): () => void {
+  observeOwned(observer: OwnedObserver, { initial = false }: ObserveOwnedOptions = {}): () => void {
     this.#checkRole("observeOwned", "owns");
-    return this.#roles.add("owns", this.#ownedObservers.observe(observer));
+    const held = initial ? () => this.#attachment?.grants.heldShards() ?? [] : undefined;
+    return this.#roles.add("owns", this.#ownedObservers.observe(observer, held));
   }
 
   members(): MemberInfo[] {
@@ -172,9 +172,10 @@ export class AttachedMember {
 
   observe(
     observer: MembersObserver,
-    { participantsOnly = false }: ObserveOptions = {},
+    { participantsOnly = false, initial = false }: ObserveOptions = {},
   ): () => void {
-    return this.#memberObservers.observe(observer, participantsOnly);
+    const present = initial ? this.members() : undefined;
+    return this.#memberObservers.observe(observer, participantsOnly, present);
   }
 
   /** Loses the grant whose fence the database has refused. */

@@ -1,5 +1,7 @@
-import type { AttachHandlers } from "../../api/attached-node.ts";
+import type { Handler } from "../../api/handlers.ts";
+import type { LeaderTerm } from "../../api/leader.ts";
 import type { MessageContext } from "../../api/messages.ts";
+import type { OwnedKey } from "../../api/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
@@ -23,6 +25,14 @@ import type { ClientGrant } from "./client-grant.ts";
 /** Maximum characters of a handler's error. The node passes on no more. */
 const MAX_FAILURE_CHARACTERS = 500;
 
+/** The handlers of `attach`, with contexts that lack `node`. */
+export interface MemberHandlers {
+  readonly onSend?: Handler<MessageContext & LeaderTerm> | undefined;
+  readonly onBroadcast?: Handler<MessageContext> | undefined;
+  readonly onKey?: Handler<MessageContext & OwnedKey> | undefined;
+  readonly onGap?: (() => unknown) | undefined;
+}
+
 /** A delivery without a result. */
 export interface OpenDelivery {
   readonly delivery: Delivery;
@@ -39,7 +49,7 @@ interface HandlerRun {
 
 type Outcome = DeliveryResult["result"];
 
-const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof AttachHandlers>> = {
+const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
   [DeliveryKind.SEND]: "onSend",
   [DeliveryKind.BROADCAST]: "onBroadcast",
   [DeliveryKind.KEY]: "onKey",
@@ -56,7 +66,7 @@ export class DeliveryRunner {
   #isStopped = false;
 
   constructor(
-    private readonly handlers: AttachHandlers,
+    private readonly handlers: MemberHandlers,
     /** Counts the running handlers. */
     private readonly work: CallGate,
     private readonly logger: Logger,
@@ -124,7 +134,10 @@ export class DeliveryRunner {
     });
     if (kind === DeliveryKind.BROADCAST) return onBroadcast && (() => onBroadcast(data, context()));
     if (grant === null) return undefined;
-    if (kind === DeliveryKind.SEND) return onSend && (() => onSend(data, context()));
+    if (kind === DeliveryKind.SEND) {
+      const fence = { name: grant.name, token: grant.token };
+      return onSend && (() => onSend(data, Object.assign(context(), fence)));
+    }
     if (kind !== DeliveryKind.KEY || onKey === undefined) return undefined;
     return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
   }

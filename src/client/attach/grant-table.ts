@@ -52,6 +52,12 @@ export class GrantTable {
     return this.#held.get(shard) ?? null;
   }
 
+  /** The grants of shards that the process holds now. */
+  heldShards(): ClientGrant[] {
+    this.#loseExpired();
+    return [...this.#held.values()].filter(({ shard }) => shard !== LEADERSHIP);
+  }
+
   /** The fields of the next renewal that confirm the end of grants. */
   report(): { applied: bigint; inUse: Omit<Grants, "$typeName"> } {
     this.#loseExpired();

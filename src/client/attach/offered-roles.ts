@@ -1,8 +1,8 @@
-import type { AttachHandlers } from "../../api/attached-node.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { AttachResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { RenewalRoles } from "./attachment-renewer.ts";
+import type { MemberHandlers } from "./delivery-runner.ts";
 
 export type RoleName = "leads" | "owns";
 
@@ -24,7 +24,7 @@ export class OfferedRoles {
   #isWithdrawn = false;
 
   constructor(
-    private readonly handlers: AttachHandlers,
+    private readonly handlers: MemberHandlers,
     private readonly logger: Logger,
     private readonly onChange: () => void,
   ) {

@@ -27,10 +27,15 @@ export interface ClientSchedulesOptions {
 /** The schedules that a client's program declares. A `ScheduleLoop` runs each. */
 export class ClientSchedules {
   /** The loops by the controller that ends each. */
-  readonly #loops = new Map<AbortController, Promise<void>>();
+  readonly #loops = new Map<AbortController, { running: Promise<void>; graceMs: number }>();
   #declaring = Promise.resolve();
 
   constructor(private readonly options: ClientSchedulesOptions) {}
+
+  /** The longest `graceMs` of the schedules; 0 without any. */
+  get graceMs(): number {
+    return Math.max(0, ...Array.from(this.#loops.values(), ({ graceMs }) => graceMs));
+  }
 
   /** The returned function ends the schedule. Throws `invalid_argument` or `too_large`. */
   add(name: string, cron: string, job: ScheduledJob, options: ScheduleOptions = {}): () => void {
@@ -75,7 +80,7 @@ export class ClientSchedules {
       .catch((error: unknown) => end.signal.aborted || onRetry(error));
     this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
     const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
-    this.#loops.set(end, running);
+    this.#loops.set(end, { running, graceMs: rules.graceMs });
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
 
@@ -87,7 +92,7 @@ export class ClientSchedules {
   /** Ends all schedules. Resolves when their jobs have ended, and the outcomes are reported. */
   async stop(reason: HedgerowError): Promise<void> {
     for (const end of this.#loops.keys()) end.abort(reason);
-    await Promise.all(this.#loops.values());
+    await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
   }
 
   #defaultZone(schedule: string): string {

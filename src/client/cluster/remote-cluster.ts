@@ -1,6 +1,7 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { EphemeralLock } from "../../portable/ephemeral-lock.ts";
+import { scan, scanHistory, scanKeys } from "../../portable/key-scans.ts";
 import { KeyUpdater } from "../../portable/key-updater.ts";
 import type { PrefixWatchOptions } from "../../api/watches.ts";
 import { logMirrorError, type MirrorSource, openMirror } from "../../portable/mirror.ts";
@@ -17,13 +18,14 @@ import { checkKey } from "../../limits.ts";
 import { stderrLogger } from "../../observe/format.ts";
 import { guardedLogger, type Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { withLock } from "../../portable/with-lock.ts";
+import { withClaim } from "../../portable/with-claim.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
 import { LockedTasks } from "../../portable/locked-tasks.ts";
 import type { HedgerowClient } from "../api.ts";
 import { Calls } from "../transport/calls.ts";
 import { ClientClaims } from "./claims/client-claims.ts";
+import { closeAtSignals } from "../close-on-signal.ts";
 import { clientOf } from "../client.ts";
 import { ClientKeys, callOf } from "./client-keys.ts";
 import { ClientSchedules } from "./client-schedules.ts";
@@ -88,7 +90,7 @@ export class RemoteCluster implements ClusterClient {
   #takesCalls = true;
 
   constructor(
-    { tls, logger: givenLogger, onEphemeralLost, ...options }: ConnectOptions,
+    { tls, logger: givenLogger, onEphemeralLost, closeOnSignal, ...options }: ConnectOptions,
     platform: Platform,
   ) {
     const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
@@ -116,7 +118,7 @@ export class RemoteCluster implements ClusterClient {
       ...{ runtime, logger, warner, holding, trying: client, timeoutMs: checked.timeoutMs },
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
       lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
-      owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      newOwner: () => `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
       label: platform.worker,
       onRetry(error) {
         if (error.code === "stopped") return; // a planned stop
@@ -160,6 +162,8 @@ export class RemoteCluster implements ClusterClient {
       worker: platform.worker,
       processZone: platform.processZone,
     });
+    if (closeOnSignal === true)
+      closeAtSignals({ close: this.close, graceMs: () => this.#schedules.graceMs }, shutdown);
   }
 
   readonly put: Cluster["put"] = (key, value, options) =>
@@ -185,6 +189,16 @@ export class RemoteCluster implements ClusterClient {
       checkArguments("get", { key }, options, OPTIONS_OF.get);
       return this.#keys.get(key, options);
     });
+
+  readonly getEntry: Cluster["getEntry"] = (key, options) =>
+    this.call(async () => {
+      checkArguments("getEntry", { key }, options, OPTIONS_OF.call);
+      return (await this.#keys.get(key, options))[0];
+    });
+
+  readonly scan: Cluster["scan"] = (prefix, options) => scan(this, prefix, options);
+  readonly scanKeys: Cluster["scanKeys"] = (prefix, options) => scanKeys(this, prefix, options);
+  readonly history: Cluster["history"] = (key, options) => scanHistory(this, key, options);
 
   readonly getPage: Cluster["getPage"] = (key, options) =>
     this.call(() => {
@@ -269,7 +283,7 @@ export class RemoteCluster implements ClusterClient {
   readonly withLock: Cluster["withLock"] = async (name, work, options) => {
     checkArguments("withLock", { name, work }, options, OPTIONS_OF.withLock);
     const { timeoutMs, signal, ...terms } = options ?? {};
-    return await withLock(this.#claims.lock(name, terms), work, { timeoutMs, signal });
+    return await withClaim(this.#claims.lock(name, terms).acquire({ timeoutMs, signal }), work);
   };
 
   readonly whileLocked: Cluster["whileLocked"] = (name, task, options) => {

@@ -2,8 +2,9 @@ import { tmpdir } from "node:os";
 import * as z from "zod/mini";
 import en from "zod/v4/locales/en.js";
 import type { MembersChange, SharderChoice } from "../../api/members.ts";
-import type { MessageHandler, StreamHandler } from "../../api/messages.ts";
-import type { KeyHandler } from "../../api/owners.ts";
+import type { Handler, HandlerContext, KeyContext, SendContext } from "../../api/handlers.ts";
+import type { StreamHandler } from "../../api/messages.ts";
+import type { HedgerowNode } from "../../api/node.ts";
 import { messageOf, usageError } from "../../errors.ts";
 import type { Retention } from "../../keys/options.ts";
 import { GOSSIP_PROFILES, type GossipTiming } from "../../members/timing.ts";
@@ -218,10 +219,10 @@ export interface HedgerowOptions {
   readonly otlpEndpoint?: string | undefined;
   /** Gets all log lines; `silentLogger` drops them. Default: warnings and errors go to stderr. */
   readonly logger?: Logger | undefined;
-  /** Handles messages of `send` while this node leads. */
-  readonly onSend?: MessageHandler | undefined;
+  /** Handles messages of `send` while this node leads. Its context is the leader's fence. */
+  readonly onSend?: Handler<SendContext<HedgerowNode>> | undefined;
   /** Handles messages of `broadcast`. */
-  readonly onBroadcast?: MessageHandler | undefined;
+  readonly onBroadcast?: Handler<HandlerContext<HedgerowNode>> | undefined;
   /** Handles streams of `streamToLeader` while this node leads. */
   readonly onStream?: StreamHandler | undefined;
   /** Handles streams of `streamBroadcast`. */
@@ -230,7 +231,7 @@ export interface HedgerowOptions {
    * Handles messages of `sendToOwner` for the keys that this node owns. A key's next message waits until the handler
    * has ended, even if its sender has left.
    */
-  readonly onKey?: KeyHandler | undefined;
+  readonly onKey?: Handler<KeyContext<HedgerowNode>> | undefined;
   /** Called once per change, also when the lease expires and when the node stops. */
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
   readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;

@@ -20,6 +20,12 @@ const keysOf = (entries: readonly { key: string }[]) => entries.map(({ key }) =>
 const LATE = "timeout overloaded";
 const NEW_YEAR = "0 0 1 1 *";
 
+async function allOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
   async "a put is read back with its version and time, and a history in pages"({ a, b, name }) {
     same(await b.get(name), []);
@@ -31,6 +37,28 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     same(valuesOf(await b.get(name, { limit: -1 })), ["zwei ü", "eins"]);
     const page = await b.getPage(name, { limit: 5 });
     same([valuesOf(page.entries), page.nextPageToken], [["zwei ü", "eins"], null]);
+  },
+
+  async "getEntry reads one entry, and scan, scanKeys and history read all pages"({ a, b, name }) {
+    const [x, y, z] = [`${name}/x`, `${name}/y`, `${name}/z`];
+    const halfPage = "v".repeat(600_000);
+    for (const key of [x, y, z, z]) await a.put(key, halfPage);
+    await a.delete(z);
+    same((await b.getEntry(x))?.key, x);
+    same(
+      [(await b.getEntry(z)) === undefined, (await b.getEntry(name)) === undefined],
+      [true, true],
+    );
+    same((await b.list({ prefix: name })).entries.length, 1);
+    same(keysOf(await allOf(b.scan(name))), [x, y]);
+    same(await allOf(b.scanKeys(name)), [x, y]);
+    const versions = await allOf(b.history(z));
+    same(
+      versions.map(({ deleted, value }) => deleted ?? value.length),
+      [true, 600_000, 600_000],
+    );
+    await fails(() => allOf(b.scan(name, { signal: AbortSignal.abort() })), "canceled");
+    await a.purge({ prefix: name });
   },
 
   async "a stale condition is a conflict with the current version"({ a, name }) {
@@ -200,6 +228,32 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     await Promise.all([(await waiting).release(), second.release()]);
   },
 
+  async "withPermit admits as many callers of one process as the limit, and releases after an error"({
+    a,
+    name,
+  }) {
+    const semaphore = a.semaphore(name, 2);
+    const thrown = new Error("mine");
+    same(
+      (await semaphore.withPermit(() => Promise.reject(thrown)).catch((e) => e)) === thrown,
+      true,
+    );
+    const end = new AbortController();
+    const owners = new Set<string>();
+    const working = [1, 2].map((result) =>
+      semaphore.withPermit(async ({ owner }) => {
+        owners.add(owner);
+        await aborted(end.signal);
+        return result;
+      }),
+    );
+    await until("two permits", () => owners.size === 2);
+    await fails(() => semaphore.withPermit(() => {}, { timeoutMs: 0 }), "taken");
+    const third = semaphore.withPermit(({ owner }) => owner, { owner: "named" });
+    end.abort();
+    same(await Promise.all([...working, third]), [1, 2, "named"]);
+  },
+
   async "a schedule's job runs by hand with a fence, and its history has each outcome"(world) {
     const { a, b, name } = world;
     let calls = 0;
@@ -315,6 +369,11 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
       ["the lease is 5 ms", () => a.lock(name, { leaseMs: 5 })],
       ["lock name is empty", () => a.whileLocked("", job)],
       ["work is undefined", () => untyped.withLock(name)],
+      ["withPermit: work is undefined", () => untyped.semaphore(name, 1).withPermit()],
+      ['getEntry: no option "limit"', () => untyped.getEntry(name, { limit: -1 })],
+      ["scan: prefix is an object", () => untyped.scan({ prefix: name })],
+      ["scanKeys: prefix is undefined", () => untyped.scanKeys()],
+      ['history: no option "pageToken"', () => untyped.history(name, { pageToken: "" })],
       ["whitespace", () => a.semaphore("two words", 1)],
       ["give five fields", () => a.schedule(name, "daily", job)],
       ["is not a cron expression", () => a.schedule(name, "61 * * * *", job)],

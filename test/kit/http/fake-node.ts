@@ -2,8 +2,9 @@ import type { LogEntry } from "../../../src/api/keys.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import type * as api from "../../../src/api/index.ts";
 
-/** Methods that replace those of a fake node. `watch` needs only its form for a key. */
-export type FakeMethods = Partial<Omit<api.HedgerowNode, "watch">> & {
+/** Methods that replace those of a fake node. `watch` needs only its form for a key, and a semaphore no `withPermit`. */
+export type FakeMethods = Partial<Omit<api.HedgerowNode, "watch" | "semaphore">> & {
+  readonly semaphore?: (name: string, limit: number) => api.Semaphore;
   readonly watch?: (key: string, options?: api.WatchOptions) => AsyncIterableIterator<LogEntry>;
 };
 
@@ -94,6 +95,10 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
         for (const { address } of members) yield { node: address, data: reply(address, data) };
       }
     },
+    getEntry: async (key) => (await node.get(key))[0],
+    scan: notFaked,
+    scanKeys: notFaked,
+    history: notFaked,
     list: notFaked,
     mirror: notFaked,
     lock: notFaked,

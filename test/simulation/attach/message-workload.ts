@@ -1,4 +1,4 @@
-import type { AttachHandlers } from "../../../src/api/attached-node.ts";
+import type { MemberHandlers } from "../../../src/client/attach/delivery-runner.ts";
 import type { MessageContext } from "../../../src/api/messages.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Core } from "../../../src/node/core.ts";
@@ -85,7 +85,7 @@ export class MessageWorkload {
       void (await sleep(host().machine, message.workMs));
     const attemptOf = ({ attempt }: MessageContext) => `attempt ${attempt}`;
     return {
-      onSend: (data, context) => work(this.#receive(data, attemptOf(context))),
+      onSend: (data, context: MessageContext) => work(this.#receive(data, attemptOf(context))),
       onBroadcast: (data) => work(this.#receive(data, `the copy for ${host().name}`)),
       onKey: async (data, owned) => {
         const { workMs } = this.#receive(data, attemptOf(owned));
@@ -103,7 +103,7 @@ export class MessageWorkload {
           this.#running.delete(turn);
         }
       },
-    } satisfies AttachHandlers;
+    } satisfies MemberHandlers;
   }
 
   check(): string[] {

@@ -1,6 +1,6 @@
 // A `whileLeader` task that keeps failing, in the library and in attached processes.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import type { AttachHandlers } from "../../../src/api/attached-node.ts";
+import type { MemberHandlers } from "../../../src/client/attach/delivery-runner.ts";
 import { AttachedMember } from "../../../src/client/attach/attached-member.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { NodeLink } from "../attach/node-link.ts";
@@ -63,7 +63,7 @@ class TaskStory extends Story {
     this.until("the task runs", withinMs, () => attempts.length > 0);
   }
 
-  #attach(node: SimulatedNode, handlers: AttachHandlers = {}): AttachedMember {
+  #attach(node: SimulatedNode, handlers: MemberHandlers = {}): AttachedMember {
     const { cluster } = this;
     const process = { name: "worker", machine: new Machine(cluster.scheduler) };
     const member = new AttachedMember({

@@ -9,6 +9,7 @@ import type {
 import type { Runtime } from "../../../runtime/runtime.ts";
 import type { HedgerowClient } from "../../api.ts";
 import type { BatchableCallOptions } from "../../transport/sharing/call-kinds.ts";
+import type { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Request for a lock or permit. */
 export interface ClaimRequest {
@@ -73,13 +74,15 @@ export function lockCalls(lock: { name: string; leaseMs: number; label: string }
 }
 
 /** With an empty `owner` the node creates a name. */
-export function permitCalls(permit: { name: string; limit: number; owner: string }): ClaimCalls {
+export function permitCalls(
+  permit: { name: string; limit: number; owner: string },
+  releases: OlderReleaseCheck,
+): ClaimCalls {
   const { name } = permit;
   return {
     async acquire(client, request, call) {
-      // The oldest release does not distinguish holders with the same owner. It also reports no settings.
-      const isOlder = permit.owner !== "" && (await client.status({}, call)).settings === undefined;
-      if (isOlder) throw new HedgerowError("not_supported", "the node does not know holds");
+      if (permit.owner !== "" && (await releases.isOldestRelease(client, call)))
+        throw new HedgerowError("not_supported", "the node does not know holds");
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
     },

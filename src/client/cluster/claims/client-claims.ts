@@ -6,6 +6,7 @@ import { checkArguments, OPTIONS_OF } from "../../../api/checks/arguments.ts";
 import type { Logger } from "../../../observe/logger.ts";
 import type { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
 import { BLOCKED_FIX } from "../../../portable/block-meter.ts";
+import { withPermitOf } from "../../../portable/with-claim.ts";
 import { onAbort } from "../../../runtime/abort.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
@@ -20,6 +21,7 @@ import { withFix } from "../../transport/connection.ts";
 import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./claim-calls.ts";
 import type { ClientClaim } from "./client-claim.ts";
 import { acquireClaim } from "./acquire-claim.ts";
+import { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Milliseconds for which a wait outlasts its timeout, since the node's response may be on its way. */
 const DEADLINE_GRACE_MS = 250;
@@ -31,8 +33,8 @@ export interface ClientClaimsOptions extends ClaimClients {
   readonly trying: HedgerowClient;
   /** Default timeout of a call. */
   readonly timeoutMs: number;
-  /** Default owner of permits. */
-  readonly owner: string;
+  /** Returns a name for the owner of a permit, another at each call. */
+  readonly newOwner: () => string;
   /** Default label of locks. */
   readonly label: string;
   readonly logger: Logger;
@@ -56,8 +58,14 @@ export class ClientClaims {
   readonly #acquisitions = new Set<Promise<unknown>>();
   readonly #queues = new KeyedMutex("locks and permits");
   readonly #stopped = new AbortController();
+  /** Default owner of the permits of `acquire` and `tryAcquire`. */
+  readonly #owner: string;
+  readonly #releases: OlderReleaseCheck;
 
-  constructor(private readonly options: ClientClaimsOptions) {}
+  constructor(private readonly options: ClientClaimsOptions) {
+    this.#owner = options.newOwner();
+    this.#releases = new OlderReleaseCheck(options.runtime.clock);
+  }
 
   /** Throws `invalid_argument` or `too_large`. */
   lock(name: string, options: api.LockOptions = {}) {
@@ -75,12 +83,12 @@ export class ClientClaims {
   }
 
   /** Throws `invalid_argument` or `too_large`. */
-  semaphore(name: string, limit: number): api.Semaphore {
+  semaphore(name: string, limit: number): api.ClusterSemaphore {
     checkSemaphore(name, limit);
     const what = `semaphore ${JSON.stringify(name)}`;
     const take = (how: "acquire" | "tryAcquire") => async (call?: api.PermitOptions) => {
       checkArguments(how, {}, call, OPTIONS_OF.acquirePermit);
-      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.options.owner });
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.#owner }, this.#releases);
       const claim = await this.#acquire(
         how,
         { what, queue: `${what} ${limit}`, calls },
@@ -89,7 +97,9 @@ export class ClientClaims {
       );
       return Object.assign(claim, { semaphore: name, owner: claim.id });
     };
-    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+    const acquire = take("acquire");
+    const withPermit = withPermitOf(acquire, this.options.newOwner);
+    return { name, limit, withPermit, acquire, tryAcquire: take("tryAcquire") };
   }
 
   /** Called when the database rejected a write with this fence. */

@@ -24,7 +24,7 @@ declare const store: import("hedgerow").SpillStore;
 declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow/client").HedgerowClient;
 declare const createClient: typeof import("hedgerow/client").createClient;
-declare const { Hedgerow, HedgerowError, memoryNetwork, shardKey }: typeof import("hedgerow");
+declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
 declare const { maglev, multiprobe, rendezvous, ring, ringHash }: typeof import("hedgerow");
 `;
 /** Programs implement these types, and Hedgerow calls their methods. */

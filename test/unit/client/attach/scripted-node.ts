@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import type { AttachHandlers } from "../../../../src/api/attached-node.ts";
+import type { MemberHandlers } from "../../../../src/client/attach/delivery-runner.ts";
 import { AttachedMember } from "../../../../src/client/attach/attached-member.ts";
 import type { AttachmentCalls } from "../../../../src/client/attach/attachment-calls.ts";
 import { type ErrorCode, HedgerowError } from "../../../../src/errors.ts";
@@ -66,7 +66,7 @@ export class ScriptedNode implements AttachmentCalls {
   #stream: ReadableStreamDefaultController<WatchResponse> | null = null;
   #delivered = 0n;
 
-  constructor(handlers: AttachHandlers = {}) {
+  constructor(handlers: MemberHandlers = {}) {
     const log = (message: string, fields: LogFields = {}) => {
       this.logged.push(message);
       this.loggedFields.push(fields);
@@ -77,7 +77,7 @@ export class ScriptedNode implements AttachmentCalls {
   }
 
   /** Returns a node whose process is attached, and holds the leadership and the shard with the token "1". */
-  static async granting(handlers: AttachHandlers = {}): Promise<ScriptedNode> {
+  static async granting(handlers: MemberHandlers = {}): Promise<ScriptedNode> {
     const node = new ScriptedNode(handlers);
     node.leaderToken = node.shardToken = "1";
     await Promise.all([node.process.start(), node.pass(0)]);

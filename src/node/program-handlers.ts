@@ -1,0 +1,74 @@
+import type { Handler, HandlerContext } from "../api/handlers.ts";
+import type { Bytes, MessageContext } from "../api/messages.ts";
+import type { HedgerowNode } from "../api/node.ts";
+import type { OwnedKey } from "../api/owners.ts";
+import { HedgerowError } from "../errors.ts";
+import { notLeaderError } from "../leader/call-leader.ts";
+import { lockRowName } from "../lease/row-name.ts";
+import { RelayError } from "../messaging/relay-error.ts";
+import { addNode } from "../portable/handler-node.ts";
+import type { NodeConfig } from "./config.ts";
+import type { Core } from "./core.ts";
+import type { HedgerowOptions } from "./options/options.ts";
+
+type HandlerName = "onSend" | "onBroadcast" | "onKey";
+type Reply = Bytes | undefined | Promise<Bytes | undefined>;
+
+interface StartedNode {
+  readonly node: HedgerowNode;
+  readonly core: Core;
+}
+
+/**
+ * The program's handlers of messages, as the parts of a node call them. Adds the node to each context, and the leader's
+ * fence to that of `onSend`. A message that arrives during the start waits for its end, since only then the node exists.
+ */
+export class ProgramHandlers implements Disposable {
+  readonly handlers: Required<Pick<NodeConfig, HandlerName>>;
+  #started: StartedNode | null = null;
+  readonly #startEnded = Promise.withResolvers<void>();
+
+  constructor({ onSend, onBroadcast, onKey }: Pick<HedgerowOptions, HandlerName>) {
+    this.handlers = {
+      onSend:
+        onSend &&
+        this.#withNode((data, context) => onSend(data, Object.assign(context, this.#fence()))),
+      onBroadcast: onBroadcast && this.#withNode(onBroadcast),
+      onKey: onKey && this.#withNode<MessageContext & OwnedKey>(onKey),
+    };
+  }
+
+  started(node: HedgerowNode, core: Core): void {
+    this.#started = { node, core };
+  }
+
+  /** Called at the end of the start. Unless `started` was called, the waiting messages fail. */
+  [Symbol.dispose](): void {
+    this.#startEnded.resolve();
+  }
+
+  #withNode<Context extends MessageContext>(
+    handler: Handler<Context & HandlerContext<HedgerowNode>>,
+  ): (data: Uint8Array, context: Context) => Reply {
+    // The cast turns `void` into `undefined`. The caller checks the reply's kind.
+    const run = (data: Uint8Array, context: Context) =>
+      handler(data, addNode(context, this.#requireStarted().node)) as Reply;
+    return (data, context) =>
+      this.#started === null
+        ? this.#startEnded.promise.then(() => run(data, context))
+        : run(data, context);
+  }
+
+  #requireStarted(): StartedNode {
+    if (this.#started !== null) return this.#started;
+    throw new RelayError(new HedgerowError("stopped", "the node has failed to start"));
+  }
+
+  /** If the lease has ended since the message arrived, its sender gets `not_leader`, and tries the next leader. */
+  #fence(): { readonly name: string; readonly token: string } {
+    const { election, config } = this.#requireStarted().core;
+    const lease = election?.lease.heldLease() ?? null;
+    if (lease === null) throw new RelayError(notLeaderError("send: this node does not lead"));
+    return { name: lockRowName(config.lockName), token: String(lease.token) };
+  }
+}

@@ -97,7 +97,7 @@ export class ProgramTest {
     const source = this.block.source
       .replace(/\{ attach(.*) \} from "hedgerow[-/]client"/, '{ Hedgerow$1 } from "hedgerow"')
       .replace(/attach\(".*?", \{/, `Hedgerow.start({ ...${JSON.stringify(options)},`)
-      .replace(/^.*(onGap|"SIGTERM").*\n/gm, "");
+      .replace(/^.*(onGap|closeOnSignal).*\n/gm, "");
     const command = await this.#commandOf({ ...this.block, language: "ts" }, source);
     return startProcess([], this.folder, { TEST_LEASE: this.lease }, command);
   }
@@ -109,12 +109,12 @@ export class ProgramTest {
     return program.stdout;
   }
 
-  /** Sends the signal, and expects exit code 0 and nothing on stderr. The library stops, and then lets the signal end it. */
+  /** Sends the signal, and expects exit code 0 and nothing on stderr. The library and the client for Node stop, and then let the signal end the program. */
   async stop(program: Process, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     program.child.kill(signal);
     const end = (await program.ended()) ?? program.child.signalCode;
-    const isLibrary = this.language === "ts" && end === signal;
-    expect([isLibrary ? 0 : end, program.stderr]).toEqual([0, ""]);
+    const hasStopped = ["js", "ts"].includes(this.language) && end === signal;
+    expect([hasStopped ? 0 : end, program.stderr]).toEqual([0, ""]);
   }
 
   #blockNamed(name: string | undefined): CodeBlock {

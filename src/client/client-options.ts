@@ -95,6 +95,12 @@ async function tokenOf(token: ClientOptions["token"]): Promise<string | undefine
   }
 }
 
+/** Whether a valid URL has a user or a password. */
+export function hasCredentials(url: string): boolean {
+  const { username, password } = new URL(url);
+  return username !== "" || password !== "";
+}
+
 /** The URL without a slash at its end. Throws `invalid_argument`. */
 function checkUrl(given: string): string {
   const text = settingText(given);

@@ -19,6 +19,7 @@ import { stderrLogger } from "../../observe/format.ts";
 import { guardedLogger, type Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { withClaim } from "../../portable/with-claim.ts";
+import { interruptedError } from "../../rpc/refusals.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
 import { LockedTasks } from "../../portable/locked-tasks.ts";
@@ -33,7 +34,7 @@ import { ClientWatches } from "./client-watches.ts";
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
 import { withFix } from "../transport/connection.ts";
 import { memberFromWire, replyFromWire, runFromWire, scheduleFromWire } from "./from-wire.ts";
-import { checkClientOptions } from "../client-options.ts";
+import { checkClientOptions, hasCredentials } from "../client-options.ts";
 import type { HttpClient } from "../transport/http-client.ts";
 import { RequestChecker } from "../transport/request-checker.ts";
 
@@ -98,6 +99,8 @@ export class RemoteCluster implements ClusterClient {
     const { clock } = runtime;
     const shutdown = this.#shutdown.signal;
     const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
+    if (checked.urls.some(hasCredentials))
+      logger.warn("an address has a user or password, which no node reads: give the option token");
     this.#logger = logger;
     this.#timeoutMs = checked.timeoutMs;
     this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
@@ -259,8 +262,13 @@ export class RemoteCluster implements ClusterClient {
       const replies: api.BroadcastReply[] = [];
       if (onlySendTo?.length === 0) return replies; // in a request it would mean all members
       const request = { data: bytesOf(data), skipSelf, onlySendTo: [...(onlySendTo ?? [])] };
-      for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
-        replies.push(replyFromWire(reply));
+      try {
+        for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
+          replies.push(replyFromWire(reply));
+      } catch (error) {
+        // After a reply some members have the message, so no error may say that nothing was done.
+        throw replies.length > 0 ? interruptedError("broadcast", HedgerowError.from(error)) : error;
+      }
       return replies;
     });
 

@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"iter"
 	"log"
 	"log/slog"
 	"maps"
@@ -44,10 +45,12 @@ type ruleCommand struct {
 // ruleCall has the fields of all calls in test/client-rules/case.ts.
 type ruleCall struct {
 	Call, Key, Name, Value, ID          string
+	Owner, HandlerPuts                  string
 	IfVersion                           *string
 	IfVersions                          map[string]string
 	Fence                               *ruleFence
 	NoAppend, Background, OnSend        bool
+	Callbacks                           bool
 	Failures                            int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 }
@@ -213,14 +216,16 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 			}
 		}
 		return count, nil
+	case "list":
+		return joinKeys(client.List(ctx, c.Key), func(entry hedgerow.Entry) string { return entry.Key })
+	case "keys":
+		return joinKeys(client.Keys(ctx, c.Key), func(key string) string { return key })
 	case "mirror":
-		var options []hedgerow.MirrorOption
-		if c.Background {
-			options = append(options, hedgerow.InBackground())
-		}
-		mirror, err := client.Mirror(ctx, c.Key, options...)
+		mirror, err := client.Mirror(ctx, c.Key, s.mirrorOptions(c)...)
 		s.mirror.Store(mirror)
 		return nil, err
+	case "closeMirror":
+		return nil, s.mirror.Load().Close()
 	case "mirroredKeys":
 		return strings.Join(slices.Sorted(maps.Keys(s.mirror.Load().Entries())), " "), nil
 	case "mirrorIsSynced":
@@ -245,6 +250,9 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 		return text(client.Send(ctx, []byte("hello")))
 	case "sendToOwner":
 		return text(client.SendToOwner(ctx, c.Key, []byte("hello")))
+	case "broadcast":
+		replies, err := client.Broadcast(ctx, []byte("hello"))
+		return len(replies), err
 	case "runSchedule":
 		return nil, errOf(client.RunSchedule(ctx, c.Name))
 	case "pauseSchedule":
@@ -254,13 +262,23 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 	case "tryLock":
 		return lock(client.TryLock(ctx, c.Name, lease))
 	case "permit":
-		return permit(client.Semaphore(c.Name, 3).Acquire(ctx))
+		return permit(client.Semaphore(c.Name, 3).Acquire(ctx, permitOptions(c)...))
 	case "tryPermit":
-		return permit(client.Semaphore(c.Name, 3).TryAcquire(ctx))
+		return permit(client.Semaphore(c.Name, 3).TryAcquire(ctx, permitOptions(c)...))
+	case "withPermit":
+		return nil, client.Semaphore(c.Name, 3).WithPermit(ctx, func(context.Context) error {
+			s.notice("working")
+			time.Sleep(c.LingerMs.duration())
+			return nil
+		})
 	case "release":
 		s.releases[c.Name]()
 	case "attach":
-		return nil, s.attach(ctx, c.Background, c.OnSend)
+		return nil, s.attach(ctx, c)
+	case "observe":
+		return nil, s.node.Observe(s.ctx, s.noticeMembers)
+	case "observeOwned":
+		return nil, s.node.ObserveOwned(s.ctx, s.keyObserver(c))
 	case "isLeader":
 		return s.node.IsLeader(), nil
 	case "owned":
@@ -299,6 +317,67 @@ func (s *ruleSession) writeOptions(c ruleCall) (options []hedgerow.WriteOption) 
 	return options
 }
 
+func (s *ruleSession) mirrorOptions(c ruleCall) (options []hedgerow.MirrorOption) {
+	if c.Background {
+		options = append(options, hedgerow.InBackground())
+	}
+	if !c.Callbacks {
+		return options
+	}
+	onChange := func(changes []hedgerow.Change) {
+		var keys []string
+		for _, change := range changes {
+			keys = append(keys, change.Key)
+		}
+		s.notice("changed: " + strings.Join(keys, " "))
+	}
+	onError := func(err error) { s.notice("mirror failed: " + codeOf(err)) }
+	return append(options, hedgerow.OnChange(onChange), hedgerow.OnError(onError))
+}
+
+func permitOptions(c ruleCall) []hedgerow.PermitOption {
+	if c.Owner == "" {
+		return nil
+	}
+	return []hedgerow.PermitOption{hedgerow.Owner(c.Owner)}
+}
+
+func (s *ruleSession) noticeMembers(members []*hedgerow.MemberStatus) {
+	var addresses []string
+	for _, member := range members {
+		addresses = append(addresses, member.Address)
+	}
+	s.notice("members: " + strings.Join(addresses, " "))
+}
+
+func (s *ruleSession) keyObserver(c ruleCall) func(hedgerow.OwnedChange) {
+	return func(change hedgerow.OwnedChange) {
+		time.Sleep(c.LingerMs.duration())
+		if change.Gained.Has(c.Key) {
+			s.notice("gained " + c.Key)
+		} else {
+			s.notice("lost " + c.Key)
+		}
+	}
+}
+
+func joinKeys[Item any](items iter.Seq2[Item, error], keyOf func(Item) string) (any, error) {
+	var keys []string
+	for item, err := range items {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, keyOf(item))
+	}
+	return strings.Join(keys, " "), nil
+}
+
+func codeOf(err error) string {
+	failure := &hedgerow.Error{}
+	errors.As(err, &failure)
+	return string(failure.Code)
+}
+
 func valueIf(exists bool, value string) any {
 	if !exists {
 		return nil
@@ -306,10 +385,15 @@ func valueIf(exists bool, value string) any {
 	return value
 }
 
-func (s *ruleSession) attach(ctx context.Context, background, onSend bool) error {
-	config := hedgerow.AttachConfig{Config: s.config, Background: background}
-	if onSend {
-		config.OnSend = func(context.Context, hedgerow.Message) ([]byte, error) { return nil, nil }
+func (s *ruleSession) attach(ctx context.Context, c ruleCall) error {
+	config := hedgerow.AttachConfig{Config: s.config, Background: c.Background}
+	if c.OnSend {
+		config.OnSend = func(ctx context.Context, message hedgerow.Message) ([]byte, error) {
+			if c.HandlerPuts == "" {
+				return nil, nil
+			}
+			return nil, errOf(message.Node.Put(ctx, c.HandlerPuts, "v", hedgerow.Fence(message.Held)))
+		}
 	}
 	config.Addresses, config.Transport = nil, s
 	node, err := hedgerow.Attach(ctx, s.config.Addresses[0], config)
@@ -337,11 +421,7 @@ func (s *ruleSession) task(role string, c ruleCall) func(context.Context, hedger
 	return func(ctx context.Context, held hedgerow.Held) error {
 		s.notice(role + " under " + held.Token)
 		if c.Failures--; c.Failures >= 0 {
-			context.AfterFunc(ctx, func() {
-				reason := &hedgerow.Error{}
-				errors.As(context.Cause(ctx), &reason)
-				s.notice("failed attempt: " + string(reason.Code))
-			})
+			context.AfterFunc(ctx, func() { s.notice("failed attempt: " + codeOf(context.Cause(ctx))) })
 			return errors.New("the attempt fails")
 		}
 		<-ctx.Done()

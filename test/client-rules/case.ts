@@ -137,8 +137,16 @@ export type Call = { readonly timeoutMs?: number } &
     | { readonly call: "get"; readonly key: string }
     /** Returns the number of versions. */
     | { readonly call: "history"; readonly key: string }
-    /** Mirrors the prefix `key`. */
-    | { readonly call: "mirror"; readonly key: string; readonly background?: true }
+    /** Reads all pages of the prefix `key`. Returns the keys, separated by spaces. */
+    | { readonly call: "list" | "keys"; readonly key: string }
+    /** Mirrors the prefix `key`. With `callbacks` the program notices "changed: KEYS" and "mirror failed: CODE". */
+    | {
+        readonly call: "mirror";
+        readonly key: string;
+        readonly background?: true;
+        readonly callbacks?: true;
+      }
+    | { readonly call: "closeMirror" }
     /** Returns the mirror's keys, sorted and separated by spaces. */
     | { readonly call: "mirroredKeys" }
     /** Returns true if the mirror is synced, and false if it is not and has an error. */
@@ -165,14 +173,30 @@ export type Call = { readonly timeoutMs?: number } &
     /** Returns the reply's text. */
     | { readonly call: "send" }
     | { readonly call: "sendToOwner"; readonly key: string }
+    /** Returns the number of replies. */
+    | { readonly call: "broadcast" }
     | { readonly call: "runSchedule" | "pauseSchedule"; readonly name: string }
     /** Returns the token. The program then works under the lock, and notices "NAME is lost". */
     | { readonly call: "lock" | "tryLock"; readonly name: string; readonly leaseMs?: number }
     /** The same for a permit of a semaphore of 3. Returns the owner. */
-    | { readonly call: "permit" | "tryPermit"; readonly name: string }
+    | { readonly call: "permit" | "tryPermit"; readonly name: string; readonly owner?: string }
+    /** Holds a permit of the same semaphore around work, which notices "working" and takes `lingerMs`. */
+    | { readonly call: "withPermit"; readonly name: string; readonly lingerMs: number }
     | { readonly call: "release"; readonly name: string }
-    /** Later calls go to the attached client. */
-    | { readonly call: "attach"; readonly background?: true; readonly onSend?: true }
+    /**
+     * Later calls go to the attached client. `onSend` adds a handler that returns nothing. With `handlerPuts` it first
+     * puts that key, by the client in its context and with its context as the fence.
+     */
+    | {
+        readonly call: "attach";
+        readonly background?: true;
+        readonly onSend?: true;
+        readonly handlerPuts?: string;
+      }
+    /** Adds an observer that begins with the present state. It notices "members: ADDRESSES". */
+    | { readonly call: "observe" }
+    /** The same for keys. Each call of the observer takes `lingerMs`, then notices "gained KEY" or "lost KEY". */
+    | { readonly call: "observeOwned"; readonly key: string; readonly lingerMs?: number }
     | { readonly call: "isLeader" | "close" }
     /** Returns the token, or null. */
     | { readonly call: "owned"; readonly key: string }

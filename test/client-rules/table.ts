@@ -2,9 +2,14 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
+import { BROADCASTS } from "./cases/broadcasts.ts";
 import { FENCES } from "./cases/fences.ts";
+import { HANDLERS } from "./cases/handlers.ts";
 import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
 import { MIRRORS } from "./cases/mirrors.ts";
+import { OBSERVERS } from "./cases/observers.ts";
+import { PAGES } from "./cases/pages.ts";
+import { PERMIT_OWNERS } from "./cases/permit-owners.ts";
 import { RETRIES } from "./cases/retries.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { TASKS } from "./cases/tasks.ts";
@@ -16,12 +21,17 @@ import { RunnerProcess } from "./runner-process.ts";
 const TABLE: Readonly<Record<string, readonly Case[]>> = {
   retries: RETRIES,
   "unknown outcomes": UNKNOWN_OUTCOMES,
+  broadcasts: BROADCASTS,
   fences: FENCES,
+  pages: PAGES,
   updates: UPDATES,
   mirrors: MIRRORS,
   "shared requests": SHARED_REQUESTS,
   "locks and permits": LOCKS_AND_PERMITS,
+  "owners of permits": PERMIT_OWNERS,
   "grants of an attached process": ATTACHED_GRANTS,
+  "handlers of an attached process": HANDLERS,
+  "observers of an attached process": OBSERVERS,
   tasks: TASKS,
 };
 

@@ -1,4 +1,6 @@
+// The mirrors in "Resuming a watch" of src/client/DESIGN.md.
 import type { Case, Ending, Fields, Response, Step } from "../case.ts";
+import { pauseAfter } from "./responses.ts";
 
 const timestamp = "2030-01-01T00:00:00Z";
 
@@ -36,7 +38,99 @@ const UNSERVED: readonly (readonly [cause: string, respond: Response])[] = [
   ["a limit of streams", { error: "overloaded" }],
 ];
 
+/** A mirror with callbacks, which has a first copy. Its stream is named "stream". */
+const WITH_CALLBACKS: readonly Step[] = [
+  { call: "mirror", key: "k/", callbacks: true },
+  { request: "WatchPrefix", as: "stream", respond: batch(["k/a"], "c1", "nothing") },
+  { returns: null },
+];
+
+const CALLBACKS: readonly Case[] = [
+  {
+    name: "onChange gets each update when it is applied, but not the first copy",
+    steps: [
+      WITH_CALLBACKS,
+      { respondTo: "stream", respond: batch(["k/b"], "c2", "nothing", { synced: false }) },
+      { respondTo: "stream", respond: batch(["k/a"], "c3", "nothing") },
+      { notices: "changed: k/a k/b", afterMs: 0 },
+      { respondTo: "stream", respond: batch([], "c3", "nothing") },
+      { passMs: 1_000 },
+    ],
+  },
+  {
+    name: "in the background, onError gets the outage before the first copy, and onChange that copy",
+    steps: [
+      { whenever: "WatchPrefix", respond: "connection refused" },
+      { call: "mirror", key: "k/", background: true, callbacks: true, returns: null },
+      { notices: "mirror failed: unavailable" },
+      { passMs: 20_000 },
+      streamAfter(null, batch(["k/a"], "c1", "nothing")),
+      { notices: "changed: k/a", afterMs: 0 },
+    ],
+  },
+  {
+    name: "onError gets each code once in an outage, and again in the next outage",
+    steps: [
+      WITH_CALLBACKS,
+      { whenever: "WatchPrefix", respond: "connection refused" },
+      { respondTo: "stream", respond: "connection breaks" },
+      [{ notices: "mirror failed: unavailable" }, { passMs: 20_000 }],
+      { whenever: "WatchPrefix", respond: { error: "forbidden" } },
+      [{ notices: "mirror failed: forbidden" }, { passMs: 20_000 }],
+      [{ whenever: "WatchPrefix", respond: "connection refused" }, { passMs: 20_000 }],
+      { request: "WatchPrefix", respond: batch(["k/a"], "c1", "connection breaks") },
+      { notices: "mirror failed: unavailable" },
+    ],
+  },
+  {
+    name: "onError gets no failure from before the call has returned",
+    steps: [
+      { call: "mirror", key: "k/", callbacks: true },
+      [streamAfter(null, "connection refused"), streamAfter(null, { error: "overloaded" })],
+      streamAfter(null, batch(["k/a"], "c1", "nothing")),
+      [{ returns: null }, { passMs: 1_000 }],
+    ],
+  },
+  {
+    name: "when the client closes, onError gets stopped once",
+    steps: [
+      WITH_CALLBACKS,
+      { call: "close", returns: null },
+      [{ notices: "mirror failed: stopped" }, { passMs: 20_000 }],
+    ],
+  },
+  {
+    name: "a closed mirror calls no callback, also when its client closes",
+    steps: [
+      WITH_CALLBACKS,
+      [{ call: "closeMirror", returns: null }, { aborts: "stream" }, { passMs: 20_000 }],
+      [{ call: "close", returns: null }, { passMs: 20_000 }],
+    ],
+  },
+];
+
 export const MIRRORS: readonly Case[] = [
+  ...CALLBACKS,
+  {
+    name: "by default a mirror waits 30 s for its first copy",
+    steps: [
+      { whenever: "WatchPrefix", respond: { error: "overloaded" } },
+      { call: "mirror", key: "k/" },
+      { fails: ["timeout", "overloaded"], afterMs: 30_000 },
+    ],
+  },
+  {
+    name: "after a refusal a mirror watches again, with pauses that double from 100 ms to 5 s",
+    steps: [
+      OPENED,
+      streamAfter("c1", { error: "forbidden" }),
+      [1, 2, 3, 4, 5, 6, 7, 8].map((failure): Step => ({
+        request: "WatchPrefix",
+        afterMs: pauseAfter(failure, 100, 5_000),
+        respond: { error: "forbidden" },
+      })),
+    ],
+  },
   ...UNSERVED.map(([cause, respond]): Case => ({
     name: `a mirror in the background returns at once, and is empty and not synced until ${cause} is over`,
     steps: [

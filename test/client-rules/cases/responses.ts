@@ -1,6 +1,6 @@
 // Responses and kinds of calls that the cases of several topics use.
 import type { ErrorCode } from "../../../src/errors.ts";
-import type { Call, Method, Pattern, Success } from "../case.ts";
+import type { Call, Method, Pattern, Range, Success } from "../case.ts";
 
 /** The log's time in each response, unless a case gives another. */
 const timestamp = "2030-01-01T00:00:00Z";
@@ -17,6 +17,12 @@ export function found(value: string, version = "v0", fields = {}): Success {
   return {
     message: { entries: [{ key: "k", value, id: version, version, timestamp, ...fields }] },
   };
+}
+
+/** The pause after the failure of this number, counted from 1. Pauses double, less a random part of up to a half. */
+export function pauseAfter(failure: number, firstMs: number, longestMs: number): Range {
+  const max = Math.min(longestMs, firstMs * 2 ** (failure - 1));
+  return { min: max / 2, max };
 }
 
 /** The errors after which nothing was done, and a later attempt may succeed. */

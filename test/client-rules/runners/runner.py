@@ -45,11 +45,16 @@ class Call:
     linger_ms: float = 0
     failures: int = 0
     background: bool = False
+    callbacks: bool = False
     on_send: bool = False
+    handler_puts: str = ""
+    owner: str | None = None
 
 
-async def reply_nothing(*_: object) -> None:
-    return None
+MIRROR_CALLBACKS: Json = {
+    "on_change": lambda changes: notice(f"changed: {' '.join(sorted(each.key for each in changes))}"),
+    "on_error": lambda error: notice(f"mirror failed: {error.code}"),
+}
 
 
 class Session:
@@ -105,8 +110,16 @@ class Session:
                 return entry and entry.value
             case "history":
                 return len(await result_of(cluster.history(key, timeout=timeout)))
+            case "list":
+                return " ".join(entry.key for entry in await result_of(cluster.list(key, timeout=timeout)))
+            case "keys":
+                return " ".join(await result_of(cluster.keys(key, timeout=timeout)))
             case "mirror":
-                self._mirror = await result_of(cluster.mirror(key, timeout=timeout, background=call.background))
+                callbacks = MIRROR_CALLBACKS if call.callbacks else {}
+                mirror = cluster.mirror(key, timeout=timeout, background=call.background, **callbacks)
+                self._mirror = await result_of(mirror)
+            case "closeMirror":
+                self._mirror.close()
             case "mirrorIsSynced":
                 assert self._mirror.synced == (self._mirror.error is None)
                 return self._mirror.synced
@@ -129,10 +142,21 @@ class Session:
                 return (await result_of(cluster.send("hello", timeout=timeout))).decode()
             case "sendToOwner":
                 return (await result_of(cluster.send_to_owner(key, "hello", timeout=timeout))).decode()
+            case "broadcast":
+                return len(await result_of(cluster.broadcast("hello", timeout=timeout)))
             case "lock" | "tryLock":
                 return (await self._hold(name, cluster.lock(name, timeout=wait, lease=call.lease_ms / 1000))).token
             case "permit" | "tryPermit":
-                return (await self._hold(name, cluster.semaphore(name, 3, timeout=wait))).owner
+                return (await self._hold(name, cluster.semaphore(name, 3, owner=call.owner, timeout=wait))).owner
+            case "withPermit":
+                async with AsyncExitStack() as block:
+                    await enter(block, cluster.semaphore(name, 3, timeout=timeout))
+                    notice("working")
+                    await sleep(call.linger_ms / 1000)
+            case "observe":
+                await result_of(cluster.observe(callback_of(notice_members), initial=True))
+            case "observeOwned":
+                await result_of(cluster.observe_owned(key_observer_of(call), initial=True))
             case "isLeader":
                 return cluster.is_leader
             case "owned":
@@ -146,8 +170,7 @@ class Session:
                 await self._release(name)
             case "attach":
                 attach = hedgerow.attach if USES_THREADS else hedgerow.attach_async
-                on_send = (lambda *_: None) if USES_THREADS else reply_nothing
-                options: Json = {**self._settings, "on_send": on_send if call.on_send else None}
+                options: Json = {**self._settings, "on_send": handler_of(call) if call.on_send else None}
                 self._cluster = await result_of(attach(self._address, background=call.background, **options))
             case "whileLeader":
                 await result_of(cluster.while_leader(task_of("leading", call)))
@@ -168,7 +191,7 @@ class Session:
                 notice(f"{name} is lost")
 
         block = AsyncExitStack()
-        claim = block.enter_context(manager) if USES_THREADS else await block.enter_async_context(manager)
+        claim = await enter(block, manager)
         self._blocks[name] = block
         spawn(notice_loss())
         return claim
@@ -201,7 +224,43 @@ def task_of(role: str, call: Call) -> Callable[[Any], object]:
             with suppress(asyncio.CancelledError):
                 await asyncio.shield(lingering)
 
-    return (lambda grant: run_blocking(work(grant))) if USES_THREADS else work
+    return callback_of(work)
+
+
+def handler_of(call: Call) -> Callable[..., object]:
+    async def handle(_: bytes, message: Any) -> None:
+        if call.handler_puts:
+            await result_of(message.node.put(call.handler_puts, "v", fence=message))
+
+    return callback_of(handle)
+
+
+def key_observer_of(call: Call) -> Callable[..., object]:
+    async def observe(change: Any) -> None:
+        await sleep(call.linger_ms / 1000)
+        notice(f"{'gained' if call.key in change.gained else 'lost'} {call.key}")
+
+    return callback_of(observe)
+
+
+async def notice_members(members: list[Any]) -> None:
+    notice(f"members: {' '.join(member.address for member in members)}")
+
+
+def callback_of(function: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., object]:
+    """With threads, the client takes only plain functions."""
+    return (lambda *arguments: run_blocking(function(*arguments))) if USES_THREADS else function
+
+
+async def enter(block: AsyncExitStack, manager: Any) -> Any:
+    return block.enter_context(manager) if USES_THREADS else await block.enter_async_context(manager)
+
+
+async def sleep(seconds: float) -> None:
+    if USES_THREADS:
+        simulation.sleep(seconds)
+    else:
+        await asyncio.sleep(seconds)
 
 
 def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:

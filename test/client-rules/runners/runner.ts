@@ -2,7 +2,8 @@
 import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
 import type { AttachedNode } from "../../../src/api/attached-node.ts";
 import type { ClusterClient } from "../../../src/api/cluster.ts";
-import type { Mirror } from "../../../src/api/watches.ts";
+import type { SendContext } from "../../../src/api/handlers.ts";
+import type { Mirror, MirrorOptions } from "../../../src/api/watches.ts";
 import { AttachedCluster } from "../../../src/client/attach/attached-cluster.ts";
 import { RemoteCluster } from "../../../src/client/cluster/remote-cluster.ts";
 import { WEB_PLATFORM } from "../../../src/client/connect.ts";
@@ -46,6 +47,13 @@ class Session {
     ...WEB_PLATFORM,
     openHttp: () => ({ send: (request) => this.#send(request), close() {} }),
   };
+  readonly #mirrorCallbacks: MirrorOptions = {
+    onChange: (changes) => {
+      const keys = changes.map(({ key }) => key);
+      this.#notice(`changed: ${keys.sort().join(" ")}`);
+    },
+    onError: ({ code }) => this.#notice(`mirror failed: ${code}`),
+  };
   #cluster: ClusterClient;
 
   constructor(private readonly settings: Omit<Extract<Command, { do: "begin" }>, "do">) {
@@ -67,7 +75,8 @@ class Session {
   async #call(given: Call, signal: AbortSignal): Promise<unknown> {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
-    const { background, onSend, lingerMs, failures, ...other } = more;
+    const { background, callbacks, onSend, handlerPuts, ...ofWork } = more;
+    const { owner, lingerMs = 0, failures, ...other } = ofWork;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
@@ -76,12 +85,21 @@ class Session {
     const write = { ...fenced, ifVersion, id };
     switch (call) {
       case "get":
-        return (await cluster.get(key, limits))[0]?.value;
+        return (await cluster.getEntry(key, limits))?.value;
       case "history":
-        return (await cluster.get(key, { ...limits, limit: -1 })).length;
+        return (await Array.fromAsync(cluster.history(key, limits))).length;
+      case "list":
+        return (await Array.fromAsync(cluster.scan(key, limits), (entry) => entry.key)).join(" ");
+      case "keys":
+        return (await Array.fromAsync(cluster.scanKeys(key, limits))).join(" ");
       case "mirror":
-        this.#mirror = await cluster.mirror(key, background ? { background } : limits);
+        this.#mirror = await cluster.mirror(key, {
+          ...(background ? { background } : limits),
+          ...(callbacks && this.#mirrorCallbacks),
+        });
         return null;
+      case "closeMirror":
+        return this.#mirror.close();
       case "mirroredKeys":
         return [...this.#mirror.keys()].sort().join(" ");
       case "mirrorIsSynced":
@@ -108,6 +126,8 @@ class Session {
         return Buffer.from(await cluster.send("hello", limits)).toString();
       case "sendToOwner":
         return Buffer.from(await cluster.sendToOwner(key, "hello", limits)).toString();
+      case "broadcast":
+        return (await cluster.broadcast("hello", limits)).length;
       case "runSchedule":
       case "pauseSchedule":
         return void (await cluster[call](name, limits));
@@ -116,22 +136,45 @@ class Session {
       case "tryLock":
         return this.#hold(name, await cluster.lock(name, { leaseMs }).tryAcquire(limits)).token;
       case "permit":
-        return this.#hold(name, await cluster.semaphore(name, 3).acquire(limits)).owner;
+        return this.#hold(name, await cluster.semaphore(name, 3).acquire({ ...limits, owner }))
+          .owner;
       case "tryPermit":
-        return this.#hold(name, await cluster.semaphore(name, 3).tryAcquire(limits)).owner;
+        return this.#hold(name, await cluster.semaphore(name, 3).tryAcquire({ ...limits, owner }))
+          .owner;
+      case "withPermit":
+        return cluster.semaphore(name, 3).withPermit(() => {
+          this.#notice("working");
+          return sleep(lingerMs);
+        }, limits);
       case "release":
         return (this.#releases.get(name) as () => Promise<void>)();
       case "attach": {
         const { addresses, ...settings } = this.settings;
+        const handle = async (_: Uint8Array, context: SendContext) => {
+          if (handlerPuts) await context.node.put(handlerPuts, "v", { fence: context });
+        };
         const options = {
           ...settings,
-          ...(onSend && { onSend: () => "" }),
+          ...(onSend && { onSend: handle }),
           background,
           logger: silentLogger,
         };
         this.#cluster = await AttachedCluster.open(addresses[0] as string, options, this.#platform);
         return null;
       }
+      case "observe":
+        return void cluster.observe(
+          (members) => this.#notice(`members: ${members.map(({ address }) => address).join(" ")}`),
+          { initial: true },
+        );
+      case "observeOwned":
+        return void cluster.observeOwned(
+          ({ gained }) => {
+            nowMs += lingerMs; // an observer that takes time blocks the event loop
+            this.#notice(`${gained.has(key) ? "gained" : "lost"} ${key}`);
+          },
+          { initial: true },
+        );
       case "isLeader":
         return cluster.isLeader;
       case "owned":
@@ -149,8 +192,12 @@ class Session {
     }
   }
 
+  #notice(text: string): void {
+    this.events.push({ event: "notice", text });
+  }
+
   #hold<T extends { signal: AbortSignal; release(): Promise<void> }>(name: string, claim: T): T {
-    const onLost = () => this.events.push({ event: "notice", text: `${name} is lost` });
+    const onLost = () => this.#notice(`${name} is lost`);
     claim.signal.addEventListener("abort", onLost);
     this.#releases.set(name, () => {
       claim.signal.removeEventListener("abort", onLost);
@@ -159,8 +206,8 @@ class Session {
     return claim;
   }
 
-  #taskOf(role: string, lingerMs = 0, failures = 0) {
-    const notice = (text: string) => this.events.push({ event: "notice", text });
+  #taskOf(role: string, lingerMs: number, failures = 0) {
+    const notice = (text: string) => this.#notice(text);
     let attempts = 0;
     return async ({ token, signal }: { token: string; signal: AbortSignal }): Promise<void> => {
       notice(`${role} under ${token}`);
@@ -170,7 +217,7 @@ class Session {
       }
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
       notice(`no longer ${role}`);
-      await new Promise<void>((resolve) => realTime.after(lingerMs, resolve));
+      await sleep(lingerMs);
     };
   }
 
@@ -221,9 +268,16 @@ interface AllFields {
   readonly ttlMs?: number;
   readonly leaseMs?: number;
   readonly background?: true;
+  readonly callbacks?: true;
   readonly onSend?: true;
+  readonly handlerPuts?: string;
+  readonly owner?: string;
   readonly lingerMs?: number;
   readonly failures?: number;
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => realTime.after(ms, resolve));
 }
 
 function connectionError({ next }: ResponsePart): Error {

@@ -1,0 +1,61 @@
+// The owners of permits in "Acquiring a lock or permit" of src/client/DESIGN.md.
+import type { Case, Step } from "../case.ts";
+import { DONE, STATUS } from "./responses.ts";
+
+const name = "exports";
+
+/** The node grants a permit to this owner at once. */
+function granted(owner: string): Step {
+  const respond = { message: { owner, lease: "64s" } };
+  return { request: "AcquireSemaphore", with: { name, owner }, afterMs: 0, respond };
+}
+
+function released(owner: string, afterMs: number): Step {
+  return { request: "ReleaseSemaphore", with: { name, owner }, afterMs, respond: DONE };
+}
+
+const ALL_NAME_THEIR_RELEASE: Step = {
+  whenever: "Status",
+  respond: { message: { ...STATUS.message, members: [{ name: "node", release: "0.5.0" }] } },
+};
+
+/** From now on a client that waits for `Status` gets no permit in time. */
+const NO_STATUS: Step = { whenever: "Status", respond: "nothing" };
+
+export const PERMIT_OWNERS: readonly Case[] = [
+  {
+    name: "each permit around work has its own owner, and is released when its work returns",
+    steps: [
+      ALL_NAME_THEIR_RELEASE,
+      { call: "withPermit", name, lingerMs: 1_000, as: "first" },
+      [granted("$first"), { notices: "working" }],
+      NO_STATUS,
+      { call: "withPermit", name, lingerMs: 3_000, as: "second" },
+      [granted("$second"), { notices: "working" }],
+      [released("$first", 1_000), { returns: null, of: "first" }],
+      [released("$second", 2_000), { returns: null, of: "second" }],
+    ],
+  },
+  {
+    name: "work whose permit is lost fails with claim_lost, even if it returns",
+    steps: [
+      { call: "withPermit", name, lingerMs: 9_000 },
+      [granted("$owner"), { notices: "working" }],
+      { request: "AcquireSemaphore", with: { owner: "$owner" }, respond: { error: "claim_lost" } },
+      { whenever: "ReleaseSemaphore", respond: DONE },
+      { fails: "claim_lost", afterMs: 1_000 },
+    ],
+  },
+  {
+    name: "if all members name their release, a permit with a named owner needs no Status for the next 10 s",
+    steps: [
+      ALL_NAME_THEIR_RELEASE,
+      { call: "permit", name, owner: "ada" },
+      [granted("ada"), { returns: "ada" }],
+      [{ call: "release", name }, released("ada", 0), { returns: null }],
+      [NO_STATUS, { passMs: 9_900 }],
+      { call: "permit", name, owner: "bob" },
+      [granted("bob"), { returns: "bob" }],
+    ],
+  },
+];

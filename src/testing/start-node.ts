@@ -1,6 +1,13 @@
 // Import the client only by its entry, which stays outside this file's bundle.
-import { type ClusterClient, connect, createClient } from "../client/node.ts";
+import {
+  type ClusterClient,
+  connect,
+  createClient,
+  HedgerowError,
+  type RunInfo,
+} from "../client/node.ts";
 import { findCommand } from "./find-command.ts";
+import { callTestNode } from "./test-node-call.ts";
 import { TestNodeProcess } from "./test-node-process.ts";
 
 const ATTACH_FLAGS = ["--attach", "--shards", "251"];
@@ -23,6 +30,35 @@ export interface TestNode extends AsyncDisposable {
    * of its lease. Throws `not_found` if the lock is not held.
    */
   revokeLock(name: string): Promise<void>;
+  /**
+   * Takes the leadership from the attached service. When it resolves, the term's signal has aborted, and the store refuses
+   * writes with its fence. The service soon leads again, under a new token.
+   *
+   * Throws `not_supported` without the option `attach`, and `not_found` if no service leads or is about to.
+   *
+   * @example
+   * const term = await new Promise<LeaderTerm>((resolve) => service.whileLeader(resolve));
+   * await node.revokeLeadership();
+   * console.log(term.signal.aborted); // true
+   */
+  revokeLeadership(): Promise<void>;
+  /**
+   * Like `revokeLeadership`, for the ownership of a key. The service also loses the other keys of that key's shard.
+   *
+   * @example
+   * await node.revokeKey("tenant-1");
+   */
+  revokeKey(key: string): Promise<void>;
+  /**
+   * Runs a schedule's job once, now, and resolves to the run when it has its `outcome`. A failed job is no error.
+   *
+   * Throws `not_found` if no service declares the schedule within 3 s, `timeout` if the job has not ended within a
+   * minute, and the errors of the client's `runSchedule`.
+   *
+   * @example
+   * const { outcome, error } = await node.runSchedule("report");
+   */
+  runSchedule(name: string): Promise<RunInfo>;
   /** Stops the node, which deletes its files. Throws if the node has failed. Idempotent. Disposing does the same. */
   stop(): Promise<void>;
 }
@@ -49,9 +85,29 @@ export async function startNode(options: TestNodeOptions = {}): Promise<TestNode
     async revokeLock(name) {
       await createClient({ addresses: address }).revokeLock({ name });
     },
+    async revokeLeadership() {
+      await callTestNode(address, "revoke-leadership");
+    },
+    async revokeKey(key) {
+      checkText("revokeKey: key", key);
+      await callTestNode(address, "revoke-key", key);
+    },
+    async runSchedule(name) {
+      checkText("runSchedule: name", name);
+      const { time } = await callTestNode<{ time: string }>(address, "run-schedule", name);
+      const runs = await client.runs(name);
+      const run = runs.find((each) => each.manual && each.time.toISOString() === time);
+      if (run !== undefined) return run;
+      const problem = `the run has left the history of ${JSON.stringify(name)}`;
+      throw new HedgerowError("not_found", `${problem}: do not delete the schedule meanwhile`);
+    },
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+function checkText(what: string, value: unknown): void {
+  if (typeof value !== "string") throw new TypeError(`${what} is ${typeof value}: give a string`);
 }
 
 function flagsOf({ attach = false, flags = [], ...others }: TestNodeOptions): string[] {

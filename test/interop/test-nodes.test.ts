@@ -121,13 +121,15 @@ test.each([
   await until("nothing remains", () => remainsIn(folder).length === 0);
 });
 
-test.each([RUNNERS.pytest, RUNNERS["go test"], RUNNERS.Vitest])(
-  "the guide's test in $language passes",
-  (runner) => {
-    const block = blocksOf("docs/guide/testing.md").find(
-      ({ name, language }) => name === "lost lock" && language === runner.language,
-    );
-    return expectPasses(runner, block?.source ?? "");
-  },
-  TIMEOUT_MS,
-);
+describe.each(["lost lock", "lost leadership"])("the guide's program %j", (program) => {
+  test.each([RUNNERS.pytest, RUNNERS["go test"], RUNNERS.Vitest])(
+    "passes in $language",
+    (runner) => {
+      const block = blocksOf("docs/guide/testing.md").find(
+        ({ name, language }) => name === program && language === runner.language,
+      );
+      return expectPasses(runner, block?.source ?? "");
+    },
+    TIMEOUT_MS,
+  );
+});

@@ -43,6 +43,43 @@ test("with attach a service owns keys and leads", async () => {
   await stop();
 });
 
+test("a service loses a revoked role, and gets it again", async () => {
+  const attachable = await startNode({ attach: true, flags: ["--lease", "60s"] });
+  await expect(attachable.revokeLeadership()).rejects.toThrow("no attached process leads");
+  await expect(attachable.revokeKey("ü")).rejects.toThrow('no attached process owns "ü"');
+  const service = await attach(attachable.address);
+  for (const [whileHeld, revoke] of [
+    [(task) => service.whileLeader(task), () => attachable.revokeLeadership()],
+    [(task) => service.whileOwner("ü", task), () => attachable.revokeKey("ü")],
+  ]) {
+    const { name, token, signal } = await new Promise(whileHeld);
+    await revoke();
+    expect(signal.aborted).toBe(true);
+    const put = attachable.client.put("a", "b", { fence: { name, token } });
+    await expect(put).rejects.toMatchObject({ code: "fenced" });
+    expect(Number((await new Promise(whileHeld)).token)).toBeGreaterThan(Number(token));
+  }
+  await service.close();
+  await attachable.stop();
+});
+
+test("without attach no role can be revoked", async () => {
+  const error = await node.revokeKey("a").catch((error) => error);
+  expect([error.constructor, error.code]).toEqual([HedgerowError, "not_supported"]);
+  await expect(node.revokeKey()).rejects.toThrow("key is undefined: give a string");
+});
+
+test("runSchedule returns the outcome of its own run", async () => {
+  const problems = ["no printer"];
+  const stop = node.client.schedule("report", "0 0 29 2 *", async () => {
+    await setTimeout(100);
+    if (problems.length > 0) throw new Error(problems.pop());
+  });
+  const runs = [await node.runSchedule("report"), await node.runSchedule("report")];
+  expect(runs).toMatchObject([{ outcome: "failed", error: "no printer" }, { outcome: "ok" }]);
+  stop();
+});
+
 test("a failed start has the error of the node, or names the wrong option", async () => {
   await expect(startNode({ flags: ["--lease", "x"] })).rejects.toThrow(
     "did not start: hedgerow test-node: --lease x",

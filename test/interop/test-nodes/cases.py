@@ -2,9 +2,12 @@
 
 import json
 import os
+import queue
 import subprocess
 import sys
+import threading
 import time
+from functools import partial
 from pathlib import Path
 from urllib.request import Request, urlopen
 
@@ -45,6 +48,41 @@ def test_with_attach_a_process_can_attach_and_the_node_has_shards(hedgerow_node:
     url = f"{hedgerow_node.address}/hedgerow.v1.HedgerowService/Attach"
     with urlopen(Request(url, b'{"process": "test"}', {"Content-Type": "application/json"})) as response:
         assert json.load(response)["shards"] == 251
+
+
+@pytest.mark.hedgerow(attach=True, flags=["--lease", "60s"])
+def test_a_service_loses_a_revoked_role_and_gets_it_again(hedgerow_node: Node) -> None:
+    with pytest.raises(hedgerow.NotFoundError, match="no attached process leads"):
+        hedgerow_node.revoke_leadership()
+    with pytest.raises(hedgerow.NotFoundError, match='no attached process owns "ü"'):
+        hedgerow_node.revoke_key("ü")
+    terms: queue.Queue[hedgerow.Held] = queue.Queue()
+    owned: queue.Queue[hedgerow.Held] = queue.Queue()
+    with hedgerow.attach(hedgerow_node.address) as service:
+        service.while_leader(terms.put)
+        service.while_owner("ü", owned.put)
+        revoke_key = partial(hedgerow_node.revoke_key, "ü")
+        for claims, revoke in [(terms, hedgerow_node.revoke_leadership), (owned, revoke_key)]:
+            old = claims.get()
+            revoke()
+            assert old.lost.is_set()
+            with pytest.raises(hedgerow.FencedError):  # a fence that has not noticed the loss
+                hedgerow_node.client.put("a", "b", fence=hedgerow.Held(old.name, old.token, threading.Event()))
+            assert int(claims.get().token) > int(old.token)
+
+
+def test_without_attach_no_role_can_be_revoked(hedgerow_node: Node) -> None:
+    with pytest.raises(hedgerow.NotSupportedError, match="start it with the option attach"):
+        hedgerow_node.revoke_key("a")
+
+
+def test_run_schedule_returns_the_outcome_of_its_own_run(hedgerow_node: Node) -> None:
+    divisors = [1, 0]
+    hedgerow_node.client.schedule("report", "0 0 29 2 *", lambda _: 1 / divisors.pop())
+    failed = hedgerow_node.run_schedule("report")
+    assert failed.outcome == "failed"
+    assert "division by zero" in (failed.error or "")
+    assert hedgerow_node.run_schedule("report").outcome == "ok"
 
 
 def test_a_node_stops_while_a_fork_has_its_pipe() -> None:

@@ -89,6 +89,47 @@ func TestWithAttachAServiceOwnsKeys(t *testing.T) {
 	}
 }
 
+func TestAServiceLosesARevokedRoleAndGetsItAgain(t *testing.T) {
+	node := hedgerowtest.Start(t, hedgerowtest.Attach(), hedgerowtest.Flags("--lease", "60s"))
+	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{})
+	check(t, err)
+	defer service.Close()
+	terms, owned := make(chan hedgerow.Held, 100), make(chan hedgerow.Held, 100)
+	go service.WhileLeader(t.Context(), func(_ context.Context, held hedgerow.Held) error { terms <- held; return nil })
+	go service.WhileOwner(t.Context(), "ü", func(_ context.Context, held hedgerow.Held) error { owned <- held; return nil })
+	for claims, revoke := range map[chan hedgerow.Held]func(){terms: node.RevokeLeadership, owned: func() { node.RevokeKey("ü") }} {
+		old := <-claims
+		revoke()
+		unaware := hedgerow.Held{Name: old.Name, Token: old.Token}
+		_, err := node.Client.Put(t.Context(), "a", "b", hedgerow.Fence(unaware))
+		if !errors.Is(old.Err(), hedgerow.ErrClaimLost) || !errors.Is(err, hedgerow.ErrFenced) {
+			t.Fatalf("%s has the error %v, and a write with its fence %v", old.Name, old.Err(), err)
+		}
+		if next := <-claims; next.Token <= old.Token {
+			t.Fatalf("%s has the token %s after %s", old.Name, next.Token, old.Token)
+		}
+	}
+}
+
+func TestRevokingARoleThatNoServiceCanHaveFails(t *testing.T) {
+	expectFailure(t, "RevokeKey: no service can attach", func(t testing.TB) { hedgerowtest.Start(t).RevokeKey("a") })
+	expectFailure(t, "RevokeLeadership: no attached process leads", func(t testing.TB) {
+		hedgerowtest.Start(t, hedgerowtest.Attach()).RevokeLeadership()
+	})
+}
+
+func TestRunScheduleReturnsTheOutcomeOfItsOwnRun(t *testing.T) {
+	node := hedgerowtest.Start(t)
+	results := make(chan error, 2)
+	results <- errors.New("no printer")
+	results <- nil
+	go node.Client.Schedule(t.Context(), "report", "0 0 29 2 *", func(context.Context, hedgerow.Run) error { return <-results })
+	first, second := node.RunSchedule("report"), node.RunSchedule("report")
+	if first.Outcome != hedgerow.OutcomeFailed || first.Error != "no printer" || second.Outcome != hedgerow.OutcomeOK {
+		t.Fatal(first, second)
+	}
+}
+
 func TestAFailedStartHasTheErrorOfTheNode(t *testing.T) {
 	expectFailure(t, "did not start: hedgerow test-node: --lease x", func(t testing.TB) {
 		hedgerowtest.Start(t, hedgerowtest.Flags("--lease", "x"))

@@ -15,7 +15,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.fixture
 def hedgerow_node(request: pytest.FixtureRequest) -> Iterator["Node"]:
-    """A real Hedgerow node for this test, with `address`, `client` and `revoke_lock(name)`.
+    """A real Hedgerow node for this test, as a `hedgerow.testing.Node`.
 
     `@pytest.mark.hedgerow(...)` takes the options of `hedgerow.testing.start_node`.
     """

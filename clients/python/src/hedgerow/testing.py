@@ -12,15 +12,18 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from datetime import datetime
 
-from ._arguments import texts_of
+from ._arguments import check_type, texts_of
 from ._cluster import Cluster, connect
 from ._errors import HedgerowError
+from ._types import RunInfo
 
 __all__ = ["Node", "start_node"]
 
 _ATTACH_FLAGS = ("--attach", "--shards", "251")
-_REVOKE_TIMEOUT = 10
+_SILENCE_TIMEOUT = 180
+"""Seconds after which a call to a hung node fails. A running node ends each call earlier, with a better error."""
 
 
 @dataclass(frozen=True)
@@ -37,15 +40,56 @@ class Node:
 
         Writes with the lock's fence fail at once. The holder notices the loss within an eighth of its lease.
         """
-        url = f"{self.address}/hedgerow.v1.HedgerowService/RevokeLock"
-        request = urllib.request.Request(url, json.dumps({"name": name}).encode(), {"Content-Type": "application/json"})
+        self._post("hedgerow.v1.HedgerowService/RevokeLock", json.dumps({"name": name}), "application/json")
+
+    def revoke_leadership(self) -> None:
+        """Takes the leadership from the attached service. The service soon leads again, under a new token.
+
+        When the call returns, the term's `lost` is set, and the store refuses writes with its fence. Raises
+        `not_supported` without `attach=True`, and `not_found` if no service leads or is about to.
+
+        The call blocks until the service has responded. With asyncio, call it by `asyncio.to_thread`.
+        """
+        self._post("test/revoke-leadership")
+
+    def revoke_key(self, key: str) -> None:
+        """Like `revoke_leadership`, for the ownership of a key. The service loses all keys of that key's shard."""
+        check_type(str, key=key)
+        self._post("test/revoke-key", key)
+
+    def run_schedule(self, name: str) -> RunInfo:
+        """Runs a schedule's job once, now, and returns the run when it has its `outcome`. A failed job is no error.
+
+        Raises `not_found` if no service declares the schedule within 3 s, `timeout` if the job has not ended within a
+        minute, and the errors of the client's `run_schedule`. With asyncio, call it by `asyncio.to_thread`.
+
+        Example:
+            assert node.run_schedule("report").outcome == "ok"
+        """
+        check_type(str, name=name)
+        time = datetime.fromisoformat(self._post("test/run-schedule", name)["time"])
+        for run in self.client.runs(name):
+            if run.manual and run.time == time:
+                return run
+        problem = f"the run has left the history of {name!r}"
+        raise HedgerowError("not_found", f"{problem}: do not delete the schedule meanwhile")
+
+    def _post(self, path: str, body: str = "", content_type: str = "text/plain") -> dict[str, str]:
+        """Returns the fields of the node's response, or raises the node's error."""
+        headers = {"Content-Type": content_type, "Accept": "application/json"}
+        request = urllib.request.Request(f"{self.address}/{path}", body.encode(), headers)
         without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            without_proxy.open(request, timeout=_REVOKE_TIMEOUT).close()
-        except urllib.error.HTTPError as response:
-            with response:
-                error = json.load(response)
-            raise HedgerowError(error["code"], error["message"]) from None
+            with without_proxy.open(request, timeout=_SILENCE_TIMEOUT) as response:
+                fields: dict[str, str] = json.load(response)
+                return fields
+        except urllib.error.HTTPError as refusal:
+            with refusal:
+                error = json.load(refusal)
+        if error["message"].startswith("no route"):
+            problem = "the command hedgerow is older than this client"
+            raise HedgerowError("not_supported", f"{problem}: install release 0.6.0 or later")
+        raise HedgerowError(error["code"], error["message"])
 
 
 @contextmanager

@@ -1,8 +1,11 @@
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
+import type { LeaderTerm } from "../../../../src/api/leader.ts";
+import { attach } from "../../../../src/client/node.ts";
+import { callTestNode } from "../../../../src/testing/test-node-call.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
-import { startProcess } from "../../../kit/cli/serve-kit.ts";
+import { serve, startProcess } from "../../../kit/cli/serve-kit.ts";
 import { until } from "../../../kit/wait.ts";
 
 const ENDS: Readonly<Record<string, (child: Process["child"]) => unknown>> = {
@@ -35,4 +38,35 @@ test("a test node that cannot start prints its error and no URL, and leaves no f
   const node = startProcess(["test-node", "--client-token-file", "missing"], folder);
   expect([await node.ended(), node.stdout, readdirSync(folder)]).toEqual([2, "", []]);
   expect(node.stderr).toStartWith("hedgerow test-node: --client-token-file missing");
+});
+
+test("a revocation ends a grant and its fence before it returns, and a new token follows", async () => {
+  const flags = ["--attach", "--shards", "7", "--lease", "60s"];
+  const node = startProcess(["test-node", ...flags], await temporaryFolder());
+  await until("the node prints a line", () => node.stdout.endsWith("\n"));
+  const url = node.stdout.trim();
+  await using service = await attach(url);
+  const grantOf = {
+    "revoke-leadership": () => new Promise<LeaderTerm>((resolve) => service.whileLeader(resolve)),
+    "revoke-key": () => new Promise<LeaderTerm>((resolve) => service.whileOwner("a", resolve)),
+  };
+  for (const route of ["revoke-leadership", "revoke-key"] as const) {
+    await expect(callTestNode(url, route, "a")).rejects.toMatchObject({ code: "not_found" });
+    const { name, token, signal } = await grantOf[route]();
+    await callTestNode(url, route, "a");
+    expect(signal.aborted).toBe(true);
+    const put = service.put("a", "b", { fence: { name, token } });
+    await expect(put).rejects.toMatchObject({ code: "fenced" });
+    expect(Number((await grantOf[route]()).token)).toBeGreaterThan(Number(token));
+  }
+});
+
+test("a node of serve has no routes for tests, so a helper asks for a newer command", async () => {
+  const { url } = await serve(await temporaryFolder(), ["--attach", "--shards", "7"]);
+  for (const route of ["revoke-leadership", "revoke-key", "run-schedule"] as const) {
+    await expect(callTestNode(url, route, "a")).rejects.toMatchObject({
+      code: "not_supported",
+      message: expect.stringContaining("install release 0.6.0"),
+    });
+  }
 });

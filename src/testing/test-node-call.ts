@@ -1,0 +1,29 @@
+import { type IncomingMessage, request } from "node:http";
+import { json } from "node:stream/consumers";
+import { type ErrorCode, HedgerowError } from "../client/node.ts";
+
+interface Refusal {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/**
+ * Calls a route that only `hedgerow test-node` has, and returns its response. Throws the node's error. The node limits
+ * the time of the call, so a test's fake timers have no effect. It avoids `fetch`, which tests often replace.
+ */
+export async function callTestNode<Result = unknown>(
+  address: string,
+  route: "revoke-leadership" | "revoke-key" | "run-schedule",
+  argument = "",
+): Promise<Result> {
+  const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(`${address}/test/${route}`, options, resolve).on("error", reject).end(argument);
+  });
+  const body = await json(response);
+  if (response.statusCode === 200) return body as Result;
+  const { code, message } = body as Refusal;
+  if (!message.startsWith("no route")) throw new HedgerowError(code, message);
+  const problem = "the command hedgerow is older than this client";
+  throw new HedgerowError("not_supported", `${problem}: install release 0.6.0 or later`);
+}

@@ -8,8 +8,6 @@ import { Election } from "../leader/election.ts";
 import type { LeaderHandover } from "../leader/leader-handover.ts";
 import { LeaderRotation } from "../leader/leader-rotation.ts";
 import { otherLocks } from "../lease/other-clusters.ts";
-import { endWork } from "../portable/end-work.ts";
-import type { HeldClaim } from "../portable/held-claim.ts";
 import { leaderCallTimeoutMs, leaseTiming, withoutDeadline } from "../lease/timing.ts";
 import { Locks } from "../lock/locks.ts";
 import { EphemeralLock } from "../portable/ephemeral-lock.ts";
@@ -26,14 +24,12 @@ import { handlerBits, UserHandlers } from "../messaging/user-handlers.ts";
 import type { Family } from "../observe/families.ts";
 import type { Logger } from "../observe/logger.ts";
 import { thrownFields } from "../observe/thrown-fields.ts";
-import { untilEnded } from "../portable/held-task.ts";
 import type { PeerRoute, Peers, StreamRoute } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { ProcessLimits } from "../runtime/process-limits.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
 import type { ScratchFiles } from "../runtime/scratch.ts";
 import { Owners } from "../owners/owners.ts";
-import { WORK_GRACE_MS } from "../owners/shard-claim.ts";
 import { Semaphores } from "../semaphore/semaphores.ts";
 import { Spill } from "../spill/spill.ts";
 import { mayHaveGoReaders } from "../store/format-setting.ts";
@@ -54,11 +50,10 @@ import { memberInfo, newRecord, peerState, stateName } from "./member-info.ts";
 import { MemberSharder } from "./member-sharder.ts";
 import { passiveError } from "./passive.ts";
 import { missingPart, needsStoreError, NO_LEADERSHIP, NoLeaders } from "./no-store.ts";
+import { Readiness } from "./readiness.ts";
+import { StopSequence } from "./stop-sequence.ts";
 
 const CHANGE_STATE_TIMEOUT_MS = 10_000;
-const READY_TIMEOUT_MS = 2_000;
-/** Maximum milliseconds that a stop waits for its last messages to other nodes. */
-const NOTICES_AT_STOP_MS = 1_000;
 
 /** Everything that a node needs from outside: the real machine in start.ts, the simulated world in tests. */
 export interface NodeDependencies {
@@ -121,7 +116,8 @@ export interface ClientParts extends Pick<
 }
 
 /**
- * A node without sockets and files: creates its parts, and starts and stops them in order.
+ * A node without sockets and files: creates its parts, connects them, and starts them. `Readiness` says whether the node
+ * is ready, and `StopSequence` stops it.
  *
  * `Gossip` keeps the member list, and `SeedJoiner` finds the first members. The `Election` decides whether this node
  * leads. `Log`, `Locks` and `Semaphores` do the leader's work while it does, and otherwise find the leader in the shared
@@ -160,10 +156,9 @@ export class Core {
   readonly #observers: Observers;
   readonly #sharder: MemberSharder;
   readonly #shutdown = new AbortController();
-  #resigning: Promise<void> | null = null;
-  #stopping: Promise<void> | null = null;
-  #running = false;
-  #awaitsWork = false;
+  readonly #readiness: Readiness;
+  readonly #stopSequence: StopSequence;
+  #hasStarted = false;
 
   constructor(
     readonly config: NodeConfig,
@@ -299,7 +294,7 @@ export class Core {
       ...access,
       acquire: async (name) =>
         (await this.locks.lock(name, { leaseMs }).tryAcquire()).withoutWork(),
-      isStopping: () => !this.#running,
+      isStopping: () => !this.running,
       onLost: config.onEphemeralLost,
     });
     this.semaphores =
@@ -425,6 +420,9 @@ export class Core {
 
     this.routes = this.#parts.flatMap((part) => part.routes ?? []);
     this.streamRoutes = this.#parts.flatMap((part) => part.streamRoutes ?? []);
+    const isRunning = () => this.running;
+    this.#readiness = new Readiness({ store, election, joining: this.joining, isRunning });
+    this.#stopSequence = this.#createStopSequence();
   }
 
   #add<Part extends NodePart>(part: Part): Part {
@@ -478,6 +476,29 @@ export class Core {
     );
   }
 
+  #createStopSequence(): StopSequence {
+    return new StopSequence({
+      clock: this.dependencies.runtime.clock,
+      logger: this.logger,
+      self: this.config.address,
+      gossip: this.#gossip,
+      groups: this.#groups,
+      joining: this.joining,
+      election: this.election,
+      owners: this.#owners,
+      attachServer: this.attachServer,
+      schedules: this.schedules,
+      tasks: this.tasks,
+      locks: this.locks,
+      semaphores: this.semaphores,
+      log: this.log,
+      spill: this.spill,
+      shutdown: this.#shutdown,
+      hasStarted: () => this.#hasStarted,
+      pendingNotices: () => this.#parts.flatMap((part) => part.pendingNotices ?? []),
+    });
+  }
+
   /** Whether attached processes lead and own keys in this node's place. */
   get #grantsClaims(): boolean {
     return this.dependencies.createAttachServer !== undefined && this.dependencies.store !== null;
@@ -529,13 +550,14 @@ export class Core {
     return tasks.hasLeaderTasks ? [...given, "whileLeader"] : given;
   }
 
+  /** Whether the node has started, and has not begun to stop. */
   get running(): boolean {
-    return this.#running;
+    return this.#hasStarted && !this.#stopSequence.hasBegun;
   }
 
-  /** Whether this stopping node still waits for the program's work, or hands over its keys. That work may call the node. */
+  /** See StopSequence.isHandingOver. */
   get isHandingOver(): boolean {
-    return this.#awaitsWork || this.#owners?.isHandingOver === true;
+    return this.#stopSequence.isHandingOver;
   }
 
   /** The format in which this node writes the log; 0 without a log. */
@@ -621,135 +643,35 @@ export class Core {
       await joinThroughLockRow({ ...this.config, store: store.lock, peers, election, joining });
     }
     await joining.join(this.config.join);
-    if (this.#resigning !== null) {
+    if (this.#stopSequence.hasBegun) {
       throw new HedgerowError("stopped", "the node was stopped while it started");
     }
     void store?.servers?.replaced.then((error) => this.#onFatal(error));
     election?.start();
     void this.#owners?.participate(false);
     this.#gossip.start();
-    this.#running = true;
+    this.#hasStarted = true;
     this.#participate();
   }
 
-  /** Rejects with the missing condition. */
-  async ready({ timeoutMs = READY_TIMEOUT_MS, signal }: CallOptions = {}): Promise<void> {
-    this.#checkRunning();
-    await this.dependencies.store?.ping({ timeoutMs, signal });
-    this.election?.checkReady();
-    this.#checkSeedsJoined();
+  /** See Readiness.checkReady. */
+  ready(options?: CallOptions): Promise<void> {
+    return this.#readiness.checkReady(options);
   }
 
-  /** Throws the missing condition before the first join, and during a stop. Needs no I/O. */
+  /** See Readiness.checkServing. */
   checkServing(): void {
-    this.#checkRunning();
-    this.election?.checkFirstJoin();
-    this.#checkSeedsJoined();
+    this.#readiness.checkServing();
   }
 
-  #checkRunning(): void {
-    if (!this.#running || this.#stopping !== null)
-      throw new HedgerowError("stopped", "the node is stopping");
-  }
-
-  #checkSeedsJoined(): void {
-    if (this.#hasJoined) return;
-    const awaited = this.joining.awaited.join();
-    throw new HedgerowError("unavailable", `not joined yet: no response from ${awaited}`);
-  }
-
-  /**
-   * Stops the node. Releases the lease first, so other nodes can lead while this node shuts down. Then sends a
-   * good-bye to the members, and fails the remaining calls with `stopped`. Idempotent.
-   */
-  stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
-  }
-
-  /**
-   * The first step of a stop: releases permits, lease and locks, and notifies the other nodes. Calls continue
-   * meanwhile.
-   */
+  /** See StopSequence.resign. */
   resign(): Promise<void> {
-    this.#resigning ??= this.#resign();
-    return this.#resigning;
+    return this.#stopSequence.resign();
   }
 
-  async #resign(): Promise<void> {
-    if (this.#running && this.#gossip.state === PeerState.PARTICIPANT) {
-      this.#gossip.changeState(PeerState.TERMINATING);
-    }
-    this.#running = false;
-    const { election } = this;
-    if (election === null) return;
-    const { clock } = this.dependencies.runtime;
-    this.#awaitsWork = true;
-    const jobsEnded = this.schedules.stop();
-    const withdrawn = election.stopMonitoring();
-    const handedOver = this.#owners?.stop();
-    // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
-    if (jobsEnded !== null) await jobsEnded;
-    const leadsUntil = clock.now() + WORK_GRACE_MS;
-    const grantEnded = this.#grantedLeadership?.stop() ?? null;
-    const tasksEnded = this.tasks.stop();
-    if (tasksEnded !== null) await tasksEnded;
-    if (grantEnded !== null) await grantEnded;
-    // Without a next leader, an attached owner of keys needs this one for its last writes.
-    if (this.#grantsClaims && !this.#hasSuccessor) await handedOver;
-    const workEnded = this.#endWork();
-    let resigned: Promise<void> | undefined;
-    if (workEnded !== null) {
-      await untilEnded(clock, [workEnded], Math.max(0, leadsUntil - clock.now()));
-      // Slow work does not delay the next leader. Without one, the work needs this leader for its writes and permits.
-      if (this.#hasSuccessor && this.#claimsHeld.some(({ hasWork }) => hasWork))
-        resigned = election.resign();
-      await workEnded;
-    }
-    this.#awaitsWork = false;
-    const unlocked = this.locks.stop();
-    // Permits go first, while this node still leads: afterwards there may be no leader to release them to.
-    await this.semaphores.stop();
-    if (resigned === undefined) await this.log.expiry?.finishTerm();
-    await (resigned ?? election.resign());
-    await Promise.all([unlocked, withdrawn, handedOver]);
-  }
-
-  get #hasSuccessor(): boolean {
-    return this.#groups.candidates().some(({ address }) => address !== this.config.address);
-  }
-
-  get #claimsHeld(): HeldClaim[] {
-    return [...this.locks.held, ...this.semaphores.held];
-  }
-
-  /** Ends the program's work under locks and permits. Returns null if there is none. */
-  #endWork(): Promise<void> | null {
-    const claims = this.#claimsHeld;
-    if (!claims.some(({ hasWork }) => hasWork)) return null;
-    this.locks.refuseCallers();
-    this.semaphores.refuseCallers();
-    return endWork(this.dependencies.runtime.clock, this.logger, claims, "the node is stopping");
-  }
-
-  /** Runs the steps in reverse order of registration. Each step runs even if an earlier one fails. */
-  async #stop(): Promise<void> {
-    await using steps = new AsyncDisposableStack();
-    const stopped = new HedgerowError("stopped", "the node is stopping");
-    steps.defer(() => this.#shutdown.abort(stopped));
-    steps.defer(() => this.attachServer?.close());
-    steps.defer(() => this.#gossip.leave());
-    steps.defer(() => this.joining.stop());
-    steps.defer(() => this.spill.stop());
-    steps.defer(() => this.#finishNotices());
-    await this.resign();
-  }
-
-  /** Runs when the node's calls have ended, and while it still learns of a new leader. */
-  async #finishNotices(): Promise<void> {
-    if (this.#groups.others().length === 0) return;
-    const notices = this.#parts.flatMap((part) => part.pendingNotices ?? []);
-    await untilEnded(this.dependencies.runtime.clock, notices, NOTICES_AT_STOP_MS);
+  /** See StopSequence.stop. */
+  stop(): Promise<void> {
+    return this.#stopSequence.stop();
   }
 
   #onLeaderChange(leads: boolean): void {
@@ -789,19 +711,12 @@ export class Core {
     this.#callBack("onMembersChanged", () => this.config.onMembersChanged?.(change));
   }
 
-  /**
-   * Whether this node may become a participant. A node that has not met the others would consider itself the only
-   * owner. With a store it has always joined: the lock's row names the others.
-   */
-  get #hasJoined(): boolean {
-    return this.dependencies.store !== null || this.joining.awaited.length === 0;
-  }
-
   /** Becomes a participant, if configured, once the node has joined. */
   #participate(): void {
     const shouldJoin =
       this.config.state === "participant" && this.#gossip.state === PeerState.VIEWER;
-    if (shouldJoin && this.#running && this.#hasJoined) this.#become(PeerState.PARTICIPANT);
+    if (shouldJoin && this.running && this.#readiness.hasJoined)
+      this.#become(PeerState.PARTICIPANT);
   }
 
   #become(state: PeerState): void {
@@ -810,7 +725,7 @@ export class Core {
   }
 
   #onFatal(error: HedgerowError): void {
-    if (this.#stopping !== null) return;
+    if (this.#stopSequence.isLeaving) return;
     this.config.logger.error("cannot go on", { error: error.message });
     void this.stop().then(() => this.#callBack("onFatal", () => this.config.onFatal?.(error)));
   }
@@ -822,7 +737,8 @@ export class Core {
 
   #callBackFailed(name: string, error: unknown): void {
     // An observer's calls to a stopping node are expected to fail.
-    if (this.#resigning !== null && HedgerowError.is(error, "stopped", "not_enough_nodes")) return;
+    const { hasBegun } = this.#stopSequence;
+    if (hasBegun && HedgerowError.is(error, "stopped", "not_enough_nodes")) return;
     this.config.logger.error("callback failed", { name, ...thrownFields(error) });
   }
 }

@@ -1,0 +1,181 @@
+import type { AttachServer } from "../attach/attach-server.ts";
+import { HedgerowError } from "../errors.ts";
+import type { Log } from "../keys/log.ts";
+import type { Election } from "../leader/election.ts";
+import type { Locks } from "../lock/locks.ts";
+import type { Gossip } from "../members/gossip.ts";
+import { PeerState } from "../members/member.ts";
+import type { MemberGroups } from "../members/member-groups.ts";
+import type { SeedJoiner } from "../members/seed-joiner.ts";
+import type { Logger } from "../observe/logger.ts";
+import type { Owners } from "../owners/owners.ts";
+import { WORK_GRACE_MS } from "../owners/shard-claim.ts";
+import { endWork } from "../portable/end-work.ts";
+import type { HeldClaim } from "../portable/held-claim.ts";
+import { untilEnded } from "../portable/held-task.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { Schedules } from "../schedules/schedules.ts";
+import type { Semaphores } from "../semaphore/semaphores.ts";
+import type { Spill } from "../spill/spill.ts";
+import type { NodeTasks } from "./node-tasks.ts";
+
+/** Maximum milliseconds that a stop waits for its last messages to other nodes. They are only hints. */
+const NOTICES_AT_STOP_MS = 1_000;
+
+/** The parts that a stop ends. Without a store `election` is null, and the stop leaves out all parts that need one. */
+export interface StoppedParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** This node's address. */
+  readonly self: string;
+  readonly gossip: Gossip;
+  readonly groups: MemberGroups;
+  readonly joining: SeedJoiner;
+  readonly election: Election | null;
+  /** null if keys have no owners. */
+  readonly owners: Owners | null;
+  /** null: no process may attach. */
+  readonly attachServer: AttachServer | null;
+  readonly schedules: Schedules;
+  readonly tasks: NodeTasks;
+  readonly locks: Locks;
+  readonly semaphores: Semaphores;
+  readonly log: Log;
+  readonly spill: Spill;
+  /** Its abort fails the remaining calls. */
+  readonly shutdown: AbortController;
+  readonly hasStarted: () => boolean;
+  /** Messages to other nodes that are in progress, and that no caller waits for. */
+  readonly pendingNotices: () => Promise<void>[];
+}
+
+/** While the phase is "ending-work", the program's jobs, tasks and work under claims may still call the node. */
+type StopPhase = "not-begun" | "ending-work" | "releasing";
+
+/**
+ * Stops the parts of a node in order. `resign` ends the program's work and releases all claims, while calls continue.
+ * `stop` then leaves the cluster. Between the two, `Hedgerow` waits for the calls in progress. DESIGN.md has the reasons
+ * for the order, under "Stop".
+ */
+export class StopSequence {
+  #phase: StopPhase = "not-begun";
+  #resigned: Promise<void> | null = null;
+  #stopped: Promise<void> | null = null;
+
+  constructor(private readonly parts: StoppedParts) {}
+
+  /** Whether `resign` or `stop` was called. */
+  get hasBegun(): boolean {
+    return this.#phase !== "not-begun";
+  }
+
+  /** Whether `stop` was called. */
+  get isLeaving(): boolean {
+    return this.#stopped !== null;
+  }
+
+  /** Whether the stop still waits for the program's work, or hands over the node's keys. That work may call the node. */
+  get isHandingOver(): boolean {
+    return this.#phase === "ending-work" || this.parts.owners?.isHandingOver === true;
+  }
+
+  /** Releases permits, lease, locks and keys, so other nodes take over while this one shuts down. Idempotent. */
+  resign(): Promise<void> {
+    this.#resigned ??= this.#resign();
+    return this.#resigned;
+  }
+
+  /** Resigns, sends a good-bye to the members, and fails the remaining calls with `stopped`. Idempotent. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  /** Awaits only steps that have something to wait for. So an idle node begins all its releases at once. */
+  async #resign(): Promise<void> {
+    const { clock, gossip, election, owners, schedules, tasks, locks, semaphores, log } =
+      this.parts;
+    if (this.parts.hasStarted() && gossip.state === PeerState.PARTICIPANT) {
+      gossip.changeState(PeerState.TERMINATING);
+    }
+    this.#phase = election === null ? "releasing" : "ending-work";
+    if (election === null) return;
+
+    const jobsEnded = schedules.stop();
+    const monitorStopped = election.stopMonitoring();
+    const keysHandedOver = owners?.stop();
+    // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
+    if (jobsEnded !== null) await jobsEnded;
+
+    const leadsUntil = clock.now() + WORK_GRACE_MS;
+    const { attachServer } = this.parts;
+    const grantEnded = attachServer?.grants.leadership?.stop() ?? null;
+    const tasksEnded = tasks.stop();
+    if (tasksEnded !== null) await tasksEnded;
+    if (grantEnded !== null) await grantEnded;
+    // Without a next leader, an attached owner of keys needs this one for its last writes.
+    if (attachServer !== null && !this.#hasSuccessor) await keysHandedOver;
+
+    const workEnded = this.#endWorkUnderClaims();
+    let leaseReleasedEarly: Promise<void> | null = null;
+    if (workEnded !== null) {
+      await untilEnded(clock, [workEnded], Math.max(0, leadsUntil - clock.now()));
+      // Slow work does not delay the next leader. Without one, the work needs this leader for its writes and permits.
+      if (this.#hasSuccessor && this.#hasWorkUnderClaims) leaseReleasedEarly = election.resign();
+      await workEnded;
+    }
+
+    this.#phase = "releasing";
+    const locksReleased = locks.stop();
+    // Permits go first, while this node still leads: afterwards there may be no leader to release them to.
+    await semaphores.stop();
+    if (leaseReleasedEarly === null) await log.expiry?.finishTerm();
+    await (leaseReleasedEarly ?? election.resign());
+    await Promise.all([locksReleased, monitorStopped, keysHandedOver]);
+  }
+
+  /** Whether another member can lead. */
+  get #hasSuccessor(): boolean {
+    const { groups, self } = this.parts;
+    return groups.candidates().some(({ address }) => address !== self);
+  }
+
+  get #claimsHeld(): HeldClaim[] {
+    return [...this.parts.locks.held, ...this.parts.semaphores.held];
+  }
+
+  get #hasWorkUnderClaims(): boolean {
+    return this.#claimsHeld.some(({ hasWork }) => hasWork);
+  }
+
+  /** Ends the program's work under locks and permits. Returns null if there is none. */
+  #endWorkUnderClaims(): Promise<void> | null {
+    if (!this.#hasWorkUnderClaims) return null;
+    const { clock, logger, locks, semaphores } = this.parts;
+    const claims = this.#claimsHeld;
+    locks.refuseCallers();
+    semaphores.refuseCallers();
+    return endWork(clock, logger, claims, "the node is stopping");
+  }
+
+  /** After `resign`, the deferred steps run from the last to the first. Each runs even if an earlier one fails. */
+  async #stop(): Promise<void> {
+    const { shutdown, attachServer, gossip, joining, spill } = this.parts;
+    await using steps = new AsyncDisposableStack();
+    const stopped = new HedgerowError("stopped", "the node is stopping");
+    steps.defer(() => shutdown.abort(stopped));
+    steps.defer(() => attachServer?.close());
+    steps.defer(() => gossip.leave());
+    steps.defer(() => joining.stop());
+    steps.defer(() => spill.stop());
+    steps.defer(() => this.#finishNotices());
+    await this.resign();
+  }
+
+  /** Runs when the node's calls have ended, and while it still learns of a new leader. */
+  async #finishNotices(): Promise<void> {
+    const { clock, groups, pendingNotices } = this.parts;
+    if (groups.others().length === 0) return;
+    await untilEnded(clock, pendingNotices(), NOTICES_AT_STOP_MS);
+  }
+}

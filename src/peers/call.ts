@@ -15,7 +15,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import { type CallMessage, NO_BYTES, ZERO_COPY_BYTES } from "./link/frames.ts";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { decode, encode } from "../rpc/codec.ts";
-import { type MessageFields, PlainCodec } from "./plain-codec.ts";
+import { type MessageFields, PlainCodec } from "../rpc/plain-codec.ts";
 
 /** A method, with data that all its calls share. */
 export interface CallTarget {

@@ -3,6 +3,11 @@ import type { DescMessage } from "@bufbuild/protobuf";
 // Protobuf's own codec creates a dozen objects for each message. These interfaces are for messages that streams carry
 // by the million.
 
+export const DOUBLE_BYTES = 8;
+
+/** These methods work on any `Uint8Array`, which saves a `Buffer` for each message. */
+const { readDoubleLE, utf8Slice } = Buffer.prototype;
+
 /** Encodes one type of message by hand. */
 export interface MessageWriter<T = never> {
   /** Number of bytes that `write` writes. */
@@ -58,12 +63,10 @@ export class WireWriter {
 /** Reads numbers and fields. After anything malformed or unusual it returns empty values, and reaches no position. */
 export class FieldReader {
   at = 0;
-  readonly #bytes: Buffer;
+  readonly #bytes: Uint8Array;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.isBuffer(bytes)
-      ? bytes
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#bytes = bytes;
   }
 
   /** Whether everything up to `end` was read, and was valid. */
@@ -73,6 +76,11 @@ export class FieldReader {
 
   /** Reads a number below 2^32. */
   number(): number {
+    const first = this.#bytes[this.at] ?? 0x80;
+    if (first < 0x80) {
+      this.at++;
+      return first; // most tags and lengths
+    }
     let value = 0;
     for (let factor = 1; factor < 2 ** 32 && this.at < this.#bytes.length; factor *= 0x80) {
       const byte = this.#bytes[this.at++] as number;
@@ -96,10 +104,29 @@ export class FieldReader {
     return content;
   }
 
+  /** Returns a copy of a field's content; null if it has over `maxBytes`. A loop is faster than a view for short ones. */
+  copyOfField(maxBytes: number): Uint8Array | null {
+    const length = this.number();
+    const from = this.at;
+    if (length > maxBytes) return null;
+    if (from + length > this.#bytes.length) return this.#fail(null);
+    const bytes = this.#bytes;
+    const copy = new Uint8Array(length);
+    for (let i = 0; i < length; i++) copy[i] = bytes[from + i] as number;
+    this.at += length;
+    return copy;
+  }
+
+  double(): number {
+    if (this.at + DOUBLE_BYTES > this.#bytes.length) return this.#fail(0);
+    this.at += DOUBLE_BYTES;
+    return readDoubleLE.call(this.#bytes, this.at - DOUBLE_BYTES) as number;
+  }
+
   text(): string {
     const end = this.endOfField();
     if (end > this.#bytes.length) return this.#fail("");
-    const text = this.#bytes.toString("utf8", this.at, end);
+    const text = utf8Slice.call(this.#bytes, this.at, end) as string;
     this.at = end;
     // This character stands for invalid bytes, which protobuf's own codec rejects.
     return text.includes("\ufffd") ? this.#fail("") : text;

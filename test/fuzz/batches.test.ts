@@ -8,9 +8,8 @@ import {
   type BatchReadsResponse,
   HedgerowService,
 } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { BATCH_METHODS } from "../../src/http/batch/batch-methods.ts";
+import { BATCH_METHODS, codingOf } from "../../src/http/batch/batch-methods.ts";
 import { readCalls, RESULTS_WRITER } from "../../src/http/batch/batch-wires.ts";
-import { SmallMessageCodec } from "../../src/http/batch/small-message-codec.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
 import { codeOf, methods, outcomesOf } from "../kit/http/batches.ts";
 import { expectTyped } from "./kit/errors.ts";
@@ -41,31 +40,32 @@ function outcomeOf(schema: DescMessage, read: () => unknown): unknown {
   }
 }
 
-for (const { name, input, output } of CARRIED) {
+for (const method of CARRIED) {
+  const { name, input, output } = method;
   test(`any bytes of a batched ${name} give the same request or error as with protobuf's codec`, async () => {
-    const codec = new SmallMessageCodec(input);
+    const { decodeRequest } = codingOf(method);
     await rounds(600, (prng) => {
       const bytes = hostileBytes(prng, input, PLAUSIBLE);
       const expected = outcomeOf(input, () => decode(input, bytes));
-      expect(outcomeOf(input, () => codec.decode(bytes))).toStrictEqual(expected);
+      expect(outcomeOf(input, () => decodeRequest(bytes))).toStrictEqual(expected);
     });
   });
 
   test(`any response of a batched ${name} has the same bytes as with protobuf's codec`, async () => {
-    const codec = new SmallMessageCodec(output);
+    const { encodeResponse } = codingOf(method);
     await rounds(200, (prng) => {
       const message = randomMessage(prng, output, PLAUSIBLE);
-      expect(codec.encode(message).toHex()).toBe(toBinary<DescMessage>(output, message).toHex());
+      expect(encodeResponse(message).toHex()).toBe(toBinary<DescMessage>(output, message).toHex());
     });
   });
 }
 
 test("a value of any length, also with half a surrogate pair, has the same bytes as with protobuf's codec", async () => {
-  const codec = new SmallMessageCodec(methods.get.output);
+  const { encodeResponse } = codingOf(methods.get);
   await rounds(600, (prng) => {
-    const value = prng.pick(["v", "€", "\ud800"]).repeat(prng.int(prng.pick([140, 6_000])));
+    const value = prng.pick(["v", "€", "\ud800"]).repeat(prng.int(prng.pick([140, 6_000, 24_000])));
     const message = { entries: [{ key: text(prng), value }] };
-    expect(codec.encode(message).toHex()).toBe(encode(methods.get.output, message).toHex());
+    expect(encodeResponse(message).toHex()).toBe(encode(methods.get.output, message).toHex());
   });
 });
 

@@ -8,7 +8,7 @@ import { sourcesOf } from "../repo/house/sources.ts";
 
 /** Matches files that decode text or bytes. Parsers of numbers and names are tested through these files. */
 const DECODES =
-  /JSON\.parse|fromBinary|fromJson|BinaryReader|DataView|TextDecoder|X509Certificate|createPrivateKey|Date\.parse|parseInt|safeParse|z\.transform|new URL\(|endStreamFromJson|errorFromJsonBytes|\.exec\(|\.match\(|readFile/;
+  /JSON\.parse|fromBinary|fromJson|BinaryReader|DataView|readDoubleLE|TextDecoder|X509Certificate|createPrivateKey|Date\.parse|parseInt|safeParse|z\.transform|new URL\(|endStreamFromJson|errorFromJsonBytes|\.exec\(|\.match\(|readFile/;
 
 /** Examples in docstrings decode nothing. */
 const DOCSTRING_LINE = /^ *\* .*$/gm;
@@ -81,11 +81,11 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "rpc/errors.ts": "peer-wire.test.ts",
   "tls/file-credentials.ts": "files.test.ts",
   "tls/pem.ts": "files.test.ts",
+  "rpc/message-wire.ts": "plain-codec.test.ts",
   "rpc/proxy-error.ts": "client-answers.test.ts",
   "rpc/server.ts": "peer-wire.test.ts",
   "peers/link/frames.ts": "stream-frames.test.ts",
   "peers/http1.ts": "http1.test.ts",
-  "peers/plain-codec.ts": "plain-codec.test.ts",
   "runtime/hosts.ts": "flags.test.ts",
   "runtime/passwords.ts": "passwords.test.ts",
   "runtime/process": SYSTEM,

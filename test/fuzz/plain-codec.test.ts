@@ -1,13 +1,23 @@
 import { expect } from "bun:test";
 import { type DescMessage, toBinary } from "@bufbuild/protobuf";
-import { CommitRequestSchema, CommitResponseSchema } from "../../src/gen/hedgerow/v1/log_pb.ts";
-import { decodeCallMessage } from "../../src/peers/call.ts";
-import { PlainCodec } from "../../src/peers/plain-codec.ts";
+import { file_hedgerow_v1_broadcasts } from "../../src/gen/hedgerow/v1/broadcasts_pb.ts";
+import { file_hedgerow_v1_claims } from "../../src/gen/hedgerow/v1/claims_pb.ts";
+import { file_hedgerow_v1_gossip } from "../../src/gen/hedgerow/v1/gossip_pb.ts";
+import {
+  CommitRequestSchema,
+  CommitResponseSchema,
+  file_hedgerow_v1_log,
+} from "../../src/gen/hedgerow/v1/log_pb.ts";
+import { file_hedgerow_v1_owners } from "../../src/gen/hedgerow/v1/owners_pb.ts";
+import { file_hedgerow_v1_peer } from "../../src/gen/hedgerow/v1/peer_pb.ts";
+import { file_hedgerow_v1_spill } from "../../src/gen/hedgerow/v1/spill_pb.ts";
+import { decodeCallMessage, encodeCallMessage } from "../../src/peers/call.ts";
+import { PlainCodec } from "../../src/rpc/plain-codec.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
 import type { Prng } from "../simulation/world/prng.ts";
 import { mutate } from "./kit/bytes.ts";
 import { expectTyped } from "./kit/errors.ts";
-import { hostileBytes } from "./kit/messages.ts";
+import { hostileBytes, randomMessage } from "./kit/messages.ts";
 import { rounds, test } from "./kit/rounds.ts";
 
 const double = (prng: Prng) => prng.pick([0, -0, 1.5, 1.8e15, Infinity]);
@@ -54,3 +64,35 @@ for (const [schema, plain] of [
     expect(arePlain.filter(Boolean).length / arePlain.length).toBeWithin(0.05, 0.95);
   });
 }
+
+/** The requests and responses of all calls between nodes. */
+const PEER_MESSAGES = [
+  file_hedgerow_v1_broadcasts,
+  file_hedgerow_v1_claims,
+  file_hedgerow_v1_gossip,
+  file_hedgerow_v1_log,
+  file_hedgerow_v1_owners,
+  file_hedgerow_v1_peer,
+  file_hedgerow_v1_spill,
+]
+  .flatMap(({ services }) => services.flatMap(({ methods }) => methods))
+  .flatMap(({ input, output }) => [input, output]);
+
+test("any message between nodes has the same bytes and fields as with protobuf's codec", async () => {
+  await rounds(1_000, (prng) => {
+    const schema = prng.pick(PEER_MESSAGES);
+    const message = randomMessage(prng, schema);
+    const bytes = toBinary(schema, message);
+    const encoded = PlainCodec.of(schema).encode(message) ?? bytes;
+    expect(encoded.toHex(), schema.name).toBe(bytes.toHex());
+    expect(decodeCallMessage(schema, bytes), schema.name).toEqual(decode(schema, bytes));
+    const hostile = hostileBytes(prng, schema);
+    expect(outcomeOf(decodeCallMessage, schema, hostile)).toBe(outcomeOf(decode, schema, hostile));
+  });
+});
+
+test("a field of a newer release survives when a node passes its message on", async () => {
+  const unknownField = Uint8Array.of((15 << 3) | 0, 1);
+  const message = decodeCallMessage(CommitResponseSchema, unknownField);
+  expect(encodeCallMessage(CommitResponseSchema, message).body).toEqual(unknownField);
+});

@@ -4,6 +4,8 @@ import { Deadlines } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { BatchSizes } from "../../node/batch-sizes.ts";
+import { decode, encode } from "../../rpc/codec.ts";
+import { type MessageFields, PlainCodec } from "../../rpc/plain-codec.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
 import type { CallContext } from "../connect/call-context.ts";
@@ -14,7 +16,6 @@ import {
   type CarriedMethod,
   type ResultInBatch,
 } from "./call-batch.ts";
-import { SmallMessageCodec } from "./small-message-codec.ts";
 
 const { method: methods } = HedgerowService;
 
@@ -55,9 +56,7 @@ export function batchKinds(
   const deadlines = new Deadlines(options.clock);
   const carry = (method: DescMethod): [string, CarriedMethod] => {
     const { handle } = routes.findLast((route) => route.method === method) as PeerRoute;
-    const input = new SmallMessageCodec(method.input);
-    const output = new SmallMessageCodec(method.output);
-    return [method.name, { handle, input, output }];
+    return [method.name, { handle, ...codingOf(method) }];
   };
   return new Map(
     BATCH_METHODS.map(({ name, method, carries }) => {
@@ -68,6 +67,17 @@ export function batchKinds(
       ];
     }),
   );
+}
+
+/** Decodes the requests of a carried method, and encodes its responses. Protobuf's own codec gets those that are not plain. */
+export function codingOf({ input, output }: DescMethod): Omit<CarriedMethod, "handle"> {
+  const requests = PlainCodec.of(input);
+  const responses = PlainCodec.of(output);
+  return {
+    decodeRequest: (bytes) => requests.decode(bytes) ?? decode(input, bytes),
+    encodeResponse: (response) =>
+      responses.encode(response as MessageFields) ?? encode(output, response as MessageFields),
+  };
 }
 
 /** Handles a batch method in any protocol. */

@@ -11,7 +11,6 @@ import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { LATE_MS, lateError } from "../../rpc/server.ts";
 import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import type { SmallMessageCodec } from "./small-message-codec.ts";
 
 /** Maximum calls of a batch. All start in one turn of the event loop, and a follower forwards as many in one request. */
 export const MAX_BATCH_CALLS = 256;
@@ -32,8 +31,10 @@ export interface ResultInBatch {
 export interface CarriedMethod {
   /** Returns null if the call had no effect, and must be sent alone. */
   readonly handle: PeerRoute["handle"];
-  readonly input: SmallMessageCodec;
-  readonly output: SmallMessageCodec;
+  /** Throws `invalid_argument` if the bytes are not such a request. */
+  readonly decodeRequest: (bytes: Uint8Array) => unknown;
+  /** Throws if a value does not fit its field. */
+  readonly encodeResponse: (response: unknown) => Uint8Array;
 }
 
 /** One of the three batch methods. */
@@ -157,12 +158,12 @@ export class CallBatch {
   async #run(call: RunningCall, request: Uint8Array): Promise<void> {
     const carried = this.kind.carried.get(call.method);
     if (carried === undefined) return this.#end(call, SEND_ALONE, "send_alone");
-    const { handle, input, output } = carried;
+    const { handle, decodeRequest, encodeResponse } = carried;
     this.kind.deadlines.add(call);
     try {
-      const response = await handle(input.decode(request), call);
+      const response = await handle(decodeRequest(request), call);
       if (call.isOver) return;
-      const value = response === null ? null : output.encode(response);
+      const value = response === null ? null : encodeResponse(response);
       if (value === null || !this.#fits(value.length)) this.#end(call, SEND_ALONE, "send_alone");
       else this.#end(call, { case: "response", value }, "ok");
     } catch (error) {

@@ -9,7 +9,7 @@ import {
   DeliverRequestSchema,
 } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decodeCallMessage, encodeCallMessage } from "../../../src/peers/call.ts";
-import { PlainCodec } from "../../../src/peers/plain-codec.ts";
+import { PlainCodec } from "../../../src/rpc/plain-codec.ts";
 import { decode, encode } from "../../../src/rpc/codec.ts";
 
 const text = fc.oneof(fc.string(), fc.string({ unit: "binary" }), fc.constant("x".repeat(1_020)));

@@ -36,7 +36,11 @@ export default command({
       called: "hedgerow semaphore acquire",
       releaseWords: ["semaphore", "acquire", "--limit", "1"],
       variable: "HEDGEROW_SEMAPHORE_OWNER",
-      ...{ name, servers, command: argv, waitMs: wait, leftOver: release },
+      name,
+      servers,
+      command: argv,
+      waitMs: wait,
+      leftOver: release,
       ...permitCalls(
         { name, limit, owner: owner ?? "" },
         new OlderReleaseCheck(context.runtime.clock),

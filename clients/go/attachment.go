@@ -41,9 +41,6 @@ func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachme
 	a.unsupported, a.earlierFailures = map[*role]bool{}, process.taskFailures.since(nil)
 	a.ctx, a.end = context.WithCancelCause(context.Background())
 	a.results = &resultSender{attachment: a}
-	if process.transport != nil { // a transport of the user's gets all requests
-		a.results.shortcut = newResultShortcut(a.node)
-	}
 	return a
 }
 

@@ -164,29 +164,12 @@ func TestMessageUnderALostGrantIsRefusedAndComesAgain(t *testing.T) {
 	expect(t, string(reply) > lost, true)
 }
 
-func TestOnLoopbackResultsTakeTheTransportOnlyAfterAFailure(t *testing.T) {
-	t.Parallel()
-	urls, _ := startAttachable(t, 1, "--lease", "60s") // the shortcut gives up after a quarter of a lease
-	proxy := newNodeProxy(t, urls[0])
+func TestSmallAndLargeRepliesReachTheirSender(t *testing.T) {
+	ctx, proxy := beginAttached(t)
 	node := attach(t, proxy.URL, hedgerow.AttachConfig{OnSend: echo})
-	var transported atomic.Int32
-	var isShortcutBroken atomic.Bool
-	proxy.set("FinishDeliveries", func(w http.ResponseWriter, r *http.Request, pass http.Handler) {
-		if r.UserAgent() != "" { // only the transport names one
-			transported.Add(1)
-		} else if isShortcutBroken.Load() {
-			w.WriteHeader(http.StatusBadGateway)
-			return
-		}
-		pass.ServeHTTP(w, r)
-	})
 	for _, size := range []int{1, 1 << 20, 1} {
-		expect(t, len(must(node.Send(t.Context(), make([]byte, size)))), size)
+		expect(t, len(must(node.Send(ctx, make([]byte, size)))), size)
 	}
-	expect(t, transported.Load(), 0)
-	isShortcutBroken.Store(true)
-	expect(t, string(must(node.Send(t.Context(), []byte("a")))), "a")
-	expect(t, transported.Load(), 1)
 }
 
 func TestResultsShareTwoRequestsThatAreRepeated(t *testing.T) {

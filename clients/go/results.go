@@ -16,8 +16,6 @@ const (
 // resultSender sends the results of one attachment's deliveries. Results that are ready share a request.
 type resultSender struct {
 	attachment *attachment
-	// nil if all results take the transport.
-	shortcut *resultShortcut
 	// The goroutines that send. The last one ends when all results are sent, or the attachment has ended.
 	senders gate
 
@@ -64,7 +62,8 @@ func (s *resultSender) take() (results []*pb.DeliveryResult) {
 func (s *resultSender) send(results []*pb.DeliveryResult) {
 	a := s.attachment
 	for failures := 0; a.ctx.Err() == nil; failures++ {
-		failure := s.attempt(&pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results})
+		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results}
+		_, failure := callOnce(a.ctx, a.node, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
 		if failure == nil {
 			a.process.outages.succeed(finishing)
 			return
@@ -75,15 +74,6 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 		}
 		sleep(a.ctx, backoff(failures, initialBackoff, maxBackoff))
 	}
-}
-
-func (s *resultSender) attempt(request *pb.FinishDeliveriesRequest) *Error {
-	a, lease := s.attachment, s.attachment.settings.Lease.AsDuration()
-	if s.shortcut != nil && s.shortcut.send(a.ctx, lease/4, request) {
-		return nil
-	}
-	_, failure := callOnce(a.ctx, a.node, lease, api.FinishDeliveries, request)
-	return failure
 }
 
 // withoutReplies replaces the replies that a proxy refuses. Repeating them would block all later results.

@@ -61,6 +61,8 @@ type claim struct {
 	renewAt time.Time
 	// No renewal is sent before this time.
 	retryAt time.Time
+	// The error of the last renewal that has ended. nil after a success.
+	renewalFailure *Error
 	// Calls keepAlive.
 	timer *time.Timer
 }
@@ -148,11 +150,16 @@ func (cl *claim) renew(timeout time.Duration) {
 	defer cancel()
 	sentAt := time.Now()
 	lease, err := cl.grant.renew(ctx)
-	if err == nil {
+	switch {
+	case err == nil:
 		cl.extend(sentAt, lease)
-	} else if errors.Is(err, ErrClaimLost) {
+	case errors.Is(err, ErrClaimLost):
 		cl.cancel(err)
 		cl.forgetIfLost()
+	default:
+		cl.mu.Lock()
+		defer cl.mu.Unlock()
+		cl.renewalFailure = asError(err)
 	}
 }
 
@@ -166,7 +173,7 @@ func (cl *claim) extend(sentAt time.Time, lease time.Duration) {
 	if deadline := sentAt.Add(lease); !cl.isConfirmed || deadline.After(cl.deadline) {
 		cl.deadline = deadline
 	}
-	cl.lease, cl.renewAt = lease, time.Now().Add(lease/8)
+	cl.lease, cl.renewAt, cl.renewalFailure = lease, time.Now().Add(lease/8), nil
 	if !cl.isConfirmed {
 		cl.isConfirmed = true
 		close(cl.confirmed)
@@ -183,7 +190,11 @@ func (cl *claim) err() error {
 func (cl *claim) errLocked() error {
 	if cl.ctx.Err() == nil && hasPassed(cl.deadline) {
 		blocked := cl.client.blocks.causeOfExpiry(cl.lease)
-		cl.lose(expiryReason(blocked))
+		reason := expiryReason(blocked)
+		if blocked == 0 && cl.renewalFailure != nil {
+			reason += ": " + cl.renewalFailure.Message
+		}
+		cl.lose(reason)
 		if blocked > 0 {
 			// The user's logger must not run under the lock.
 			go cl.client.logger.Warn(cl.what+" is lost, since this process was blocked", "blocked", blocked, "error", context.Cause(cl.ctx))

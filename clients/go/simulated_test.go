@@ -96,6 +96,23 @@ func TestWaitEndsInTimeIfItsNodeFallsSilentBeforeTheFirstRenewal(t *testing.T) {
 	}
 }
 
+func TestLossByTimeNamesTheLastFailedRenewal(t *testing.T) {
+	simulate(t, func(t *testing.T, node *scriptedNode) {
+		client := node.connect()
+		defer client.Close()
+		node.set("AcquireSemaphore", reply(&pb.AcquireSemaphoreResponse{Owner: "me", Lease: durationpb.New(scriptedLease)}))
+		lock, permit := must(client.Lock(t.Context(), "a")), must(client.Semaphore("a", 1).Acquire(t.Context()))
+		for _, problem := range []string{"an earlier problem", "the database is down"} {
+			node.set("AcquireLock", refuse(hedgerow.ErrStoreFailed, problem))
+			node.set("AcquireSemaphore", refuse(hedgerow.ErrStoreFailed, problem))
+			pass(scriptedLease / 2)
+		}
+		for _, err := range []error{lock.Err(), permit.Err()} {
+			expectError(t, err, hedgerow.ErrClaimLost, "is lost: not renewed in time: the database is down")
+		}
+	})
+}
+
 func TestFailureOfATaskEndsBothContextsOfItsAttempt(t *testing.T) {
 	for _, start := range []func(context.Context, *hedgerow.AttachedNode, task) error{
 		func(ctx context.Context, n *hedgerow.AttachedNode, task task) error {

@@ -84,7 +84,7 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 		mayBeOwnPermit = mayBeOwnPermit || last.isOutcomeUnknown() || last.Code == ErrClaimLost
 		hasResponded = hasResponded || !(last.isOutcomeUnknown() || last.Code == ErrUnavailable)
 		// One node that dies or hangs during a wait can use up the timeout, so each address gets a request.
-		isUnreachable := !hasResponded && failures >= len(c.nodes) && time.Now().After(giveUpAt)
+		isUnreachable := !hasResponded && failures >= len(c.endpoints) && time.Now().After(giveUpAt)
 		_, followsCanceled := c.canceled.Load(what)
 		switch {
 		case last.Code == errNotAcquired:

@@ -173,11 +173,11 @@ func (n *AttachedNode) stayAttached() {
 }
 
 func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
-	settings, failure := callOnce(n.leaving, n.nodes[0], attachRequestTimeout, api.Attach, &pb.AttachRequest{Process: n.worker})
+	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, &pb.AttachRequest{Process: n.worker})
 	if failure != nil {
 		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0)
 		if isUnknown && !strings.Contains(failure.Message, "--attach") {
-			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.nodes[0].url)
+			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.endpoints[0].url)
 		}
 		return nil, failure
 	}

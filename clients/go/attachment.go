@@ -18,7 +18,7 @@ const detachTimeout = 2 * time.Second
 // src/client/DESIGN.md has the rules.
 type attachment struct {
 	process  *AttachedNode
-	node     *node
+	endpoint *endpoint
 	settings *pb.AttachResponse
 	// Ends with the attachment. Its cause is the reason.
 	ctx context.Context
@@ -37,7 +37,7 @@ type attachment struct {
 }
 
 func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachment {
-	a := &attachment{process: process, node: process.nodes[0], settings: settings, renewed: make(chan struct{})}
+	a := &attachment{process: process, endpoint: process.endpoints[0], settings: settings, renewed: make(chan struct{})}
 	a.unsupported, a.earlierFailures = map[*role]bool{}, process.taskFailures.since(nil)
 	a.ctx, a.end = context.WithCancelCause(context.Background())
 	a.results = &resultSender{attachment: a}
@@ -48,7 +48,7 @@ func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachme
 func (a *attachment) serve() bool {
 	n := a.process
 	n.grants.begin(a.settings)
-	a.node.attachment.Store(a.settings)
+	a.endpoint.attachment.Store(a.settings)
 	handling, stopHandling := untilStopped(a.ctx, n.leaving)
 	defer stopHandling()
 	a.deliveries = newDispatcher(handling, a)
@@ -82,7 +82,7 @@ func (a *attachment) detach() {
 	<-sent
 	<-a.requests.close()
 	request := &pb.DetachRequest{Attachment: a.settings.Attachment, Received: a.deliveries.received}
-	if _, failure := callOnce(ctx, a.node, detachTimeout, api.Detach, request); failure != nil && isClosed(a.process.established) {
+	if _, failure := callOnce(ctx, a.endpoint, detachTimeout, api.Detach, request); failure != nil && isClosed(a.process.established) {
 		a.process.logger.Warn("the process has not detached: its leadership and keys are free when their leases expire", "error", failure)
 	}
 }
@@ -192,7 +192,7 @@ func (a *attachment) startRenewal(sequence uint64, renewals chan<- renewal) {
 	a.process.blocks.watchFor(a.settings.Lease.AsDuration())
 	a.requests.spawn(func() {
 		sentAt := time.Now()
-		response, failure := callOnce(a.ctx, a.node, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)
+		response, failure := callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)
 		if failure != nil {
 			if failure.Code != ErrTimeout || !a.process.grants.hasApplied(sequence) {
 				a.fail(renewing, failure)
@@ -267,7 +267,7 @@ func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bo
 			a.deliveries.cancel(response.Canceled)
 			return nil
 		},
-	}.read(ctx, a.node)
+	}.read(ctx, a.endpoint)
 }
 
 func (a *attachment) streamOpened() {
@@ -281,14 +281,14 @@ func (a *attachment) streamOpened() {
 
 // callOnce makes one attempt of a call. The requests of an attachment have their own rules for repeating.
 func callOnce[Request, Response any](
-	ctx context.Context, node *node, timeout time.Duration,
+	ctx context.Context, endpoint *endpoint, timeout time.Duration,
 	method func(api, context.Context, Request) (Response, error), request Request,
 ) (Response, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	response, err := method(node.api, ctx, request)
+	response, err := method(endpoint.api, ctx, request)
 	if err != nil {
-		return response, node.failure(ctx, err)
+		return response, endpoint.failure(ctx, err)
 	}
 	return response, nil
 }

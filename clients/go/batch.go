@@ -108,12 +108,12 @@ func (b *batch) run() {
 	if b.pending.Load() == 0 {
 		return
 	}
-	failure := b.queue.node.failure(b.ctx, err)
+	failure := b.queue.endpoint.failure(b.ctx, err)
 	isRefused := false
 	switch {
 	case int(b.pending.Load()) < len(b.calls): // the node has started the calls
 		if !failure.isOutcomeUnknown() {
-			failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", b.queue.node.url, failure.Message)
+			failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", b.queue.endpoint.url, failure.Message)
 		}
 	case failure.refusesBatch(), connect.IsWireError(err) && connect.CodeOf(err) == connect.CodePermissionDenied: // as from a gateway
 		isRefused = true
@@ -174,7 +174,7 @@ func (b *batch) resultOf(wire *pb.BatchedResult) callResult {
 			return callResult{err: nodeError(outcome.Error.Message, detail)}
 		}
 	}
-	return callResult{err: newError(ErrOutcomeUnknown, nil, "%s has sent a result that this client cannot read: %s", b.queue.node.url, addressFix)}
+	return callResult{err: newError(ErrOutcomeUnknown, nil, "%s has sent a result that this client cannot read: %s", b.queue.endpoint.url, addressFix)}
 }
 
 // refusesBatch reports whether a request was refused whose calls may succeed as their own methods.

@@ -74,10 +74,10 @@ func call[Request, Response any](
 	var last *Error
 	hadUnknownOutcome := false
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		node := c.current.Load()
+		endpoint := c.current.Load()
 		timeout := c.attemptTime(p, time.Until(deadline))
 		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
-		response, err = method(node.api, attemptCtx, request)
+		response, err = method(endpoint.api, attemptCtx, request)
 		if err == errNotSent {
 			if ctx.Err() == context.Canceled {
 				cancel()
@@ -86,7 +86,7 @@ func call[Request, Response any](
 			err = queueTimeoutError(ctx, p.what)
 		}
 		if err != nil {
-			last = replaceOlderConflict(node.attemptFailure(attemptCtx, timeout, err), p.conditions, node.url)
+			last = replaceOlderConflict(endpoint.attemptFailure(attemptCtx, timeout, err), p.conditions, endpoint.url)
 		}
 		cancel()
 		if err == nil {
@@ -96,11 +96,11 @@ func call[Request, Response any](
 			break
 		}
 		if last.isTransient() {
-			c.failOver(node, last)
+			c.failOver(endpoint, last)
 		}
 		pause := c.retryDelay(attempt, last)
 		mayRepeat := last.hadNoEffect() || (last.isOutcomeUnknown() && !p.atMostOnce)
-		isLastWait := p.wait > 0 && (attempt == len(c.nodes)-1 || time.Until(deadline) < p.wait+minAttemptTime)
+		isLastWait := p.wait > 0 && (attempt == len(c.endpoints)-1 || time.Until(deadline) < p.wait+minAttemptTime)
 		// An attempt just before the deadline would time out, and hide the reason of the failures before it.
 		remaining := time.Until(deadline)
 		isTooLate := pause >= remaining-min(remaining/2, minAttemptTime) ||
@@ -155,7 +155,7 @@ func (c *Client) attemptTime(p policy, remaining time.Duration) time.Duration {
 		return remaining
 	}
 	share := min(remaining, c.timeout)
-	if len(c.nodes) > 1 {
+	if len(c.endpoints) > 1 {
 		share /= 2
 		if p.writes && p.limit != nil {
 			share = min(share, maxWriteAttemptTime)
@@ -165,8 +165,8 @@ func (c *Client) attemptTime(p policy, remaining time.Duration) time.Duration {
 }
 
 // failOver moves all calls from a failed node to the next, unless another call has done so.
-func (c *Client) failOver(failed *node, failure *Error) {
-	next := c.nodes[(slices.Index(c.nodes, failed)+1)%len(c.nodes)]
+func (c *Client) failOver(failed *endpoint, failure *Error) {
+	next := c.endpoints[(slices.Index(c.endpoints, failed)+1)%len(c.endpoints)]
 	c.current.CompareAndSwap(failed, next)
 	if failure.Code == ErrTimeout {
 		c.closeIdleConnections() // they may be dead too
@@ -175,7 +175,7 @@ func (c *Client) failOver(failed *node, failure *Error) {
 
 // retryDelay is the time before the next attempt. The first round over the nodes has no back-off.
 func (c *Client) retryDelay(attempt int, failure *Error) time.Duration {
-	round := attempt - (len(c.nodes) - 1)
+	round := attempt - (len(c.endpoints) - 1)
 	if round < 0 {
 		return failure.RetryDelay
 	}

@@ -53,11 +53,11 @@ type Config struct {
 // Client calls the nodes of one cluster. It is safe for concurrent use. Its locks, permits and ephemeral keys last until
 // [Client.Close], even if nodes stop.
 //
-// Every method reaches a node through call or follow, which share the current node. A claim renews each lock, permit
+// Every method reaches a node through call or follow, which share the current endpoint. A claim renews each lock, permit
 // and attempt of a schedule.
 type Client struct {
-	nodes     []*node
-	current   atomic.Pointer[node]
+	endpoints []*endpoint
+	current   atomic.Pointer[endpoint]
 	transport *http.Transport // nil if the user gave one
 	timeout   time.Duration
 	logger    *slog.Logger
@@ -107,16 +107,16 @@ func Connect(config Config) (*Client, error) {
 		config.Transport = c.transport
 	}
 	for _, address := range config.Addresses {
-		node, err := newNode(address, config, &c.blocks)
+		endpoint, err := newEndpoint(address, config, &c.blocks)
 		if err != nil {
 			return nil, err
 		}
 		if c.transport != nil && !config.DisableSharedRequests {
-			node.api = newSharingAPI(c, node)
+			endpoint.api = newSharingAPI(c, endpoint)
 		}
-		c.nodes = append(c.nodes, node)
+		c.endpoints = append(c.endpoints, endpoint)
 	}
-	c.current.Store(c.nodes[0])
+	c.current.Store(c.endpoints[0])
 	c.closing, c.startClose = context.WithCancel(context.Background())
 	c.jobsEnded, c.endClaims = context.WithCancel(context.Background())
 	c.closed, c.finishClose = context.WithCancel(context.Background())

@@ -6,8 +6,8 @@ import (
 )
 
 func (c *Client) eachQueue(visit func(*callQueue)) {
-	for _, node := range c.nodes {
-		sharing := node.api.(*sharingAPI)
+	for _, endpoint := range c.endpoints {
+		sharing := endpoint.api.(*sharingAPI)
 		for _, q := range []*callQueue{sharing.reads, sharing.writes, sharing.claims} {
 			q.mu.Lock()
 			visit(q)
@@ -42,8 +42,8 @@ func (n *AttachedNode) Suspend() {
 
 // ReplaceTransport is like Config.Transport, but calls still share requests.
 func (c *Client) ReplaceTransport(transport http.RoundTripper) {
-	for _, node := range c.nodes {
-		node.transport = transport
+	for _, endpoint := range c.endpoints {
+		endpoint.transport = transport
 	}
 }
 

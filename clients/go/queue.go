@@ -20,9 +20,9 @@ const (
 
 // callQueue has the calls of one kind for one address that wait for a request.
 type callQueue struct {
-	client *Client
-	node   *node
-	send   sendBatch
+	client   *Client
+	endpoint *endpoint
+	send     sendBatch
 
 	mu    sync.Mutex
 	calls []*queuedCall

@@ -63,7 +63,7 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 	a := s.attachment
 	for failures := 0; a.ctx.Err() == nil; failures++ {
 		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results}
-		_, failure := callOnce(a.ctx, a.node, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
+		_, failure := callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
 		if failure == nil {
 			a.process.outages.succeed(finishing)
 			return

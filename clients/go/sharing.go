@@ -24,15 +24,15 @@ type sharingAPI struct {
 	reads, writes, claims *callQueue
 }
 
-func newSharingAPI(c *Client, n *node) *sharingAPI {
-	queue := func(send sendBatch) *callQueue { return &callQueue{client: c, node: n, send: send} }
+func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
+	queue := func(send sendBatch) *callQueue { return &callQueue{client: c, endpoint: e, send: send} }
 	return &sharingAPI{
-		api: n.api,
-		reads: queue(batchMethod(n.api.BatchReads,
+		api: e.api,
+		reads: queue(batchMethod(e.api.BatchReads,
 			func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })),
-		writes: queue(batchMethod(n.api.BatchWrites,
+		writes: queue(batchMethod(e.api.BatchWrites,
 			func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })),
-		claims: queue(batchMethod(n.api.BatchClaims,
+		claims: queue(batchMethod(e.api.BatchClaims,
 			func(calls []*pb.BatchedCall) *pb.BatchClaimsRequest { return &pb.BatchClaimsRequest{Calls: calls} })),
 	}
 }
@@ -112,7 +112,7 @@ func share[Request proto.Message, Response any, Pointer messagePointer[Response]
 		return nil, encodingError()
 	}
 	// Config.TokenFunc may choose the token by the context, so only calls with the same token share a request.
-	token, err := q.node.tokenFor(ctx)
+	token, err := q.endpoint.tokenFor(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func share[Request proto.Message, Response any, Pointer messagePointer[Response]
 	}
 	response := Pointer(new(Response))
 	if err := proto.Unmarshal(result.response, response); err != nil {
-		return nil, q.node.connectionError(err)
+		return nil, q.endpoint.connectionError(err)
 	}
 	return response, nil
 }

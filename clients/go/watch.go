@@ -203,9 +203,9 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 		return receive(response)
 	}
 	for failures, refusals := 0, 0; ; failures++ {
-		node := c.current.Load()
+		endpoint := c.current.Load()
 		hasOpened = false
-		hasResponded, err := w.read(ctx, node)
+		hasResponded, err := w.read(ctx, endpoint)
 		if err == errLoopExited {
 			return err
 		}
@@ -225,14 +225,14 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 			refusals++
 			continue
 		}
-		hasTriedAll := failures >= len(c.nodes)-1
+		hasTriedAll := failures >= len(c.endpoints)-1
 		if !failure.isTransient() || (!w.isEstablished && hasTriedAll && time.Now().After(giveUpAt)) {
 			return failure
 		}
 		if !hasResponded && w.onOutage != nil {
 			w.onOutage(failure)
 		}
-		c.failOver(node, failure)
+		c.failOver(endpoint, failure)
 		// A stream may respond at once and break right after, so there is always a pause.
 		if !sleep(ctx, min(max(initialBackoff, c.retryDelay(failures, failure)), c.timeout)) {
 			return contextError(ctx, "Watch", failure)
@@ -241,12 +241,12 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 }
 
 // read reads one stream to its end, which is always an error.
-func (w watch[Response]) read(ctx context.Context, node *node) (hasResponded bool, err error) {
+func (w watch[Response]) read(ctx context.Context, endpoint *endpoint) (hasResponded bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := w.open(ctx, node.api)
+	stream, err := w.open(ctx, endpoint.api)
 	if err != nil {
-		return false, node.failure(ctx, err)
+		return false, endpoint.failure(ctx, err)
 	}
 	defer func() {
 		cancel() // Close would read the rest of the stream
@@ -259,7 +259,7 @@ func (w watch[Response]) read(ctx context.Context, node *node) (hasResponded boo
 		}
 	}
 	if err := stream.Err(); err != nil {
-		return hasResponded, node.failure(ctx, err)
+		return hasResponded, endpoint.failure(ctx, err)
 	}
-	return hasResponded, newError(ErrUnavailable, nil, "%s has ended the watch: check that the node runs", node.url)
+	return hasResponded, newError(ErrUnavailable, nil, "%s has ended the watch: check that the node runs", endpoint.url)
 }

@@ -1,0 +1,159 @@
+package hedgerow
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"connectrpc.com/connect"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+const (
+	// A silent address then leaves most of a call's time to the next one.
+	dialTimeout = 3 * time.Second
+	// Shorter than the time after which a node closes an idle connection.
+	idleConnectionTimeout = 5 * time.Second
+	// A quiet HTTP/2 connection gets a ping after this time, and is dead after as long without a response. No timeout of a
+	// request closes such a connection.
+	pingInterval = 5 * time.Second
+	// Maximum bytes of a response. It is far above a node's default limit for a message, and bounds what a wrong server can
+	// make the client allocate.
+	maxResponse = 64 << 20
+	// Maximum bytes that are read of an error's body. A node's error is far smaller, but a proxy may send any page.
+	maxErrorBody = 1 << 20
+	// A batch of 64 small writes fits.
+	writeBufferSize = 16 << 10
+)
+
+// endpoint is one of the client's addresses: a node, or a proxy before nodes. It is also the HTTP client of its generated
+// client: it adds the token, and turns each failed request into an [Error].
+type endpoint struct {
+	url       string
+	api       pb.HedgerowServiceClient
+	transport http.RoundTripper
+	token     string
+	tokenFunc func(context.Context) (string, error)
+	blocks    *blockMeter
+	// The attachment of this process to the node, or nil.
+	attachment atomic.Pointer[pb.AttachResponse]
+}
+
+// newTransport speaks HTTP/1.1 with http addresses, which every proxy understands. No call queues behind another.
+func newTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		TLSClientConfig:     config.Clone(),
+		TLSHandshakeTimeout: dialTimeout,
+		ForceAttemptHTTP2:   true,
+		HTTP2:               &http.HTTP2Config{SendPingTimeout: pingInterval, PingTimeout: pingInterval},
+		MaxIdleConnsPerHost: 2 * maxKeyCalls,
+		IdleConnTimeout:     idleConnectionTimeout,
+		DisableCompression:  true,
+		WriteBufferSize:     writeBufferSize,
+	}
+}
+
+func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, error) {
+	if strings.Contains(address, "@") {
+		return nil, usageError("an address has a user or password: give the token as Config.Token")
+	}
+	parsed, err := url.Parse(address)
+	isHTTP := err == nil && (parsed.Scheme == "http" || parsed.Scheme == "https")
+	if !isHTTP || parsed.Host == "" || strings.ContainsAny(address, "?#,") {
+		return nil, usageError(`address %q is not the URL of one node: give one such as "http://127.0.0.1:9090"`, address)
+	}
+	if config.TLS != nil && parsed.Scheme != "https" {
+		return nil, usageError("Config.TLS has no effect on %s: use https", address)
+	}
+	e := &endpoint{url: strings.TrimRight(address, "/"), transport: config.Transport, blocks: blocks}
+	e.token, e.tokenFunc = strings.TrimSpace(config.Token), config.TokenFunc
+	e.api = pb.NewHedgerowServiceClient(e, e.url,
+		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
+	return e, nil
+}
+
+// checkToken accepts white space around the token, such as the line break at the end of a file.
+func checkToken(token string) error {
+	if strings.ContainsFunc(strings.TrimSpace(token), func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return usageError(`the token has a space, line break or other invalid character: give only the word after "rw" or "ro"`)
+	}
+	return nil
+}
+
+type tokenKey struct{}
+
+// withToken returns the context of a request whose token is known.
+func withToken(ctx context.Context, token string) context.Context {
+	return context.WithValue(ctx, tokenKey{}, token)
+}
+
+func (e *endpoint) tokenFor(ctx context.Context) (string, error) {
+	if e.tokenFunc == nil {
+		return e.token, nil
+	}
+	if token, isKnown := ctx.Value(tokenKey{}).(string); isKnown {
+		return token, nil
+	}
+	token, err := e.tokenFunc(ctx)
+	if err = usableError(err); err != nil {
+		return "", newError(ErrUnauthenticated, err, "Config.TokenFunc failed: %v", err)
+	}
+	return strings.TrimSpace(token), checkToken(token)
+}
+
+// Do sends a request of the generated client. It returns only a node's successful responses.
+func (e *endpoint) Do(request *http.Request) (*http.Response, error) {
+	token, err := e.tokenFor(request.Context())
+	if err != nil {
+		return nil, err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	if attachment := e.attachment.Load(); attachment != nil {
+		request.Header.Set("Hedgerow-Attachment", attachment.Attachment)
+	}
+	if err := bufferBody(request); err != nil {
+		return nil, e.connectionError(err)
+	}
+	send := e.transport.RoundTrip
+	if isWatch(request) {
+		send = e.openWatch
+	}
+	response, err := send(request)
+	if err != nil {
+		return nil, e.connectionError(err)
+	}
+	if response.StatusCode == http.StatusOK && strings.HasSuffix(response.Header.Get("Content-Type"), "proto") {
+		return response, nil
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // without a body the status decides
+	if refusal := decodeRefusal(body); refusal != nil {
+		return nil, refusal
+	}
+	return nil, e.statusError(response, body)
+}
+
+// bufferBody lets net/http send a small request in one write. It sends the headers ahead of a body of Connect's own type,
+// which wakes the node twice.
+func bufferBody(request *http.Request) error {
+	if request.ContentLength <= 0 || request.ContentLength > writeBufferSize {
+		return nil
+	}
+	defer request.Body.Close()
+	body := make([]byte, request.ContentLength)
+	_, err := io.ReadFull(request.Body, body)
+	request.Body = io.NopCloser(bytes.NewReader(body))
+	return err
+}

@@ -278,17 +278,3 @@ func (a *attachment) streamOpened() {
 		close(n.established)
 	}
 }
-
-// callOnce makes one attempt of a call. The requests of an attachment have their own rules for repeating.
-func callOnce[Request, Response any](
-	ctx context.Context, endpoint *endpoint, timeout time.Duration,
-	method func(api, context.Context, Request) (Response, error), request Request,
-) (Response, *Error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	response, err := method(endpoint.api, ctx, request)
-	if err != nil {
-		return response, endpoint.failure(ctx, err)
-	}
-	return response, nil
-}

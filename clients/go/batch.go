@@ -14,17 +14,19 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Limits of one batch.
 const (
+	// Maximum calls of a batch. The cost of the request is then negligible, and one failure hits few calls.
 	maxBatchCalls = 256
+	// Maximum bytes of a batch. It stays well below the 1 MiB that nginx accepts by default.
 	maxBatchBytes = 256 << 10
-	// Upper bound of a call's bytes besides its request.
+	// Upper bound of a call's bytes besides its request: the method's name, the timeout and protobuf's tags.
 	batchedCallOverhead = 40
 )
 
 // sendBatch calls a batch method, and yields the results of each response. An error is the last item.
 type sendBatch func(context.Context, []*pb.BatchedCall) iter.Seq2[[]*pb.BatchedResult, error]
 
+// batchMethod turns a batch method of the generated client into a sendBatch. requestOf builds that method's request.
 func batchMethod[Request, Response any, Pointer interface {
 	*Response
 	GetResults() []*pb.BatchedResult
@@ -62,11 +64,14 @@ type batch struct {
 	calls  []*queuedCall
 	ctx    context.Context
 	cancel context.CancelFunc
-	// Numbers of calls whose caller still waits, and of calls without a result.
-	callers, pending atomic.Int32
+	// Number of calls whose caller still waits.
+	callers atomic.Int32
+	// Number of calls without a result.
+	pending atomic.Int32
 }
 
-// newBatch takes the first calls that fit and have the same token, and returns the others.
+// newBatch takes the first calls that fit and have the same token, and returns the others. The batch lasts until the
+// latest deadline of its calls.
 func newBatch(q *callQueue, calls []*queuedCall, slot takenSlot) (b *batch, rest []*queuedCall) {
 	b = &batch{queue: q, slot: slot, calls: make([]*queuedCall, 0, min(len(calls), maxBatchCalls))}
 	var deadline time.Time
@@ -77,7 +82,9 @@ func newBatch(q *callQueue, calls []*queuedCall, slot takenSlot) (b *batch, rest
 			rest = append(rest, call)
 			continue
 		}
-		call.batch, b.calls, bytes = b, append(b.calls, call), bytes+size
+		call.batch = b
+		b.calls = append(b.calls, call)
+		bytes += size
 		if own, _ := call.ctx.Deadline(); own.After(deadline) { // each attempt has one
 			deadline = own
 		}
@@ -105,29 +112,39 @@ func (b *batch) leave() {
 func (b *batch) run() {
 	defer b.cancel()
 	err := b.receive()
-	if b.pending.Load() == 0 {
+	if b.pending.Load() > 0 {
+		b.failPending(err)
+	}
+}
+
+// failPending gives a result to each call that the stream has left without one. err is the reason of the stream's end.
+func (b *batch) failPending(err error) {
+	q := b.queue
+	failure := q.endpoint.failure(b.ctx, err)
+	// After a first result the node has started all calls, so no error proves that a call had no effect.
+	hasStarted := int(b.pending.Load()) < len(b.calls)
+	if !hasStarted && (failure.refusesBatch() || isDeniedByGateway(err)) {
+		q.stopBatches()
+		b.deliverToPending(func() callResult { return callResult{sendAlone: true} })
 		return
 	}
-	failure := b.queue.endpoint.failure(b.ctx, err)
-	isRefused := false
-	switch {
-	case int(b.pending.Load()) < len(b.calls): // the node has started the calls
-		if !failure.isOutcomeUnknown() {
-			failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", b.queue.endpoint.url, failure.Message)
-		}
-	case failure.refusesBatch(), connect.IsWireError(err) && connect.CodeOf(err) == connect.CodePermissionDenied: // as from a gateway
-		isRefused = true
+	if hasStarted && !failure.isOutcomeUnknown() {
+		failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", q.endpoint.url, failure.Message)
 	}
 	// A proxy that answers an unknown path with a web page would fail each later batch too.
-	if isRefused || failure.proxyStatus == http.StatusOK || failure.proxyStatus == http.StatusInternalServerError {
-		b.queue.stopBatches()
+	if failure.proxyStatus == http.StatusOK || failure.proxyStatus == http.StatusInternalServerError {
+		q.stopBatches()
 	}
+	b.deliverToPending(func() callResult {
+		own := *failure // each call may change its error
+		return callResult{err: &own}
+	})
+}
+
+func (b *batch) deliverToPending(newResult func() callResult) {
 	for index, call := range b.calls {
-		if call != nil && isRefused {
-			b.deliver(index, callResult{sendAlone: true})
-		} else if call != nil {
-			own := *failure
-			b.deliver(index, callResult{err: &own})
+		if call != nil {
+			b.deliver(index, newResult())
 		}
 	}
 }
@@ -180,12 +197,17 @@ func (b *batch) resultOf(wire *pb.BatchedResult) callResult {
 // refusesBatch reports whether a request was refused whose calls may succeed as their own methods.
 func (e *Error) refusesBatch() bool {
 	switch e.proxyStatus {
-	case 0:
+	case 0: // a node's own error
 		return e.needsCorrection() && e.Code != ErrUnauthenticated
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, statusClientClosedRequest:
 		return false
 	}
 	return (e.proxyStatus >= 300 && e.proxyStatus < 500) || e.proxyStatus == http.StatusNotImplemented
+}
+
+// isDeniedByGateway reports whether a gateway that speaks Connect does not allow the method.
+func isDeniedByGateway(err error) bool {
+	return connect.IsWireError(err) && connect.CodeOf(err) == connect.CodePermissionDenied
 }
 
 // The status with which some proxies report an interrupted request.

@@ -3,25 +3,10 @@ package hedgerow
 import (
 	"cmp"
 	"context"
-	"errors"
-	"math"
 	"slices"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
-)
-
-const (
-	initialBackoff = 50 * time.Millisecond
-	maxBackoff     = time.Second
-	// Minimum timeout of an attempt that may be repeated.
-	minAttemptTime = time.Second
-	// Minimum time for a retry after a timeout. A shorter retry would time out too, and skip a working node.
-	minRetryTime = 50 * time.Millisecond
-	// Maximum timeout of a write's attempt, with several nodes. Later attempts must fit before its ValidUntil.
-	maxWriteAttemptTime = 15 * time.Second
-	// Retry delay of a failure that is not retried.
-	never time.Duration = math.MaxInt64
 )
 
 // api is the generated client. Its method expressions, such as api.Put, name the calls.
@@ -71,51 +56,46 @@ func call[Request, Response any](
 		defer p.limit.leave()
 	}
 
-	var last *Error
-	hadUnknownOutcome := false
-	for attempt := 0; ctx.Err() == nil; attempt++ {
+	retries := retrier{client: c, policy: p, deadline: deadline}
+	for ctx.Err() == nil {
 		endpoint := c.current.Load()
-		timeout := c.attemptTime(p, time.Until(deadline))
-		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
-		response, err = method(endpoint.api, attemptCtx, request)
-		if err == errNotSent {
-			if ctx.Err() == context.Canceled {
-				cancel()
-				break
-			}
-			err = queueTimeoutError(ctx, p.what)
-		}
-		if err != nil {
-			last = replaceOlderConflict(endpoint.attemptFailure(attemptCtx, timeout, err), p.conditions, endpoint.url)
-		}
-		cancel()
+		response, err = attemptCall(ctx, endpoint, p, retries.attemptTime(), method, request)
 		if err == nil {
 			return response, nil
 		}
+		if err == errNotSent {
+			break
+		}
+		retries.last = asError(err)
 		if ctx.Err() == context.Canceled {
 			break
 		}
-		if last.isTransient() {
-			c.failOver(endpoint, last)
+		if retries.last.isTransient() {
+			c.failOver(endpoint, retries.last)
 		}
-		pause := c.retryDelay(attempt, last)
-		mayRepeat := last.hadNoEffect() || (last.isOutcomeUnknown() && !p.atMostOnce)
-		isLastWait := p.wait > 0 && (attempt == len(c.endpoints)-1 || time.Until(deadline) < p.wait+minAttemptTime)
-		// An attempt just before the deadline would time out, and hide the reason of the failures before it.
-		remaining := time.Until(deadline)
-		isTooLate := pause >= remaining-min(remaining/2, minAttemptTime) ||
-			(last.Code == ErrTimeout && remaining < minRetryTime)
-		if !mayRepeat || isLastWait || isTooLate {
-			return response, finalError(ctx, p, last, hadUnknownOutcome)
+		if !retries.awaitNextAttempt(ctx) {
+			return response, retries.finalError(ctx)
 		}
-		hadUnknownOutcome = hadUnknownOutcome || (p.writes && last.isOutcomeUnknown())
-		sleep(ctx, pause)
 	}
-	if cause := context.Cause(ctx); last != nil && (p.writes || p.atMostOnce) && errors.Is(cause, ErrClaimLost) {
-		// The loss is not wrapped, since its code implies that the call had no effect.
-		return response, newError(ErrOutcomeUnknown, ctx.Err(), "%s: interrupted (%s): check whether the call took effect", p.what, asError(cause).Message)
+	return response, retries.interruptedError(ctx)
+}
+
+// attemptCall makes one attempt of a call. Its error is an *Error, or errNotSent if the caller has canceled the attempt
+// in the client's queue.
+func attemptCall[Request, Response any](
+	ctx context.Context, endpoint *endpoint, p policy, timeout time.Duration,
+	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, error) {
+	attemptCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	response, err := method(endpoint.api, attemptCtx, request)
+	if err == errNotSent && ctx.Err() != context.Canceled {
+		err = queueTimeoutError(ctx, p.what)
 	}
-	return response, contextError(ctx, p.what, last)
+	if err == nil || err == errNotSent {
+		return response, err
+	}
+	return response, replaceOlderConflict(endpoint.attemptFailure(attemptCtx, timeout, err), p.conditions, endpoint.url)
 }
 
 // queueTimeoutError is the error of an attempt whose time has ended in the client's queue. Its code says that nothing was
@@ -128,42 +108,6 @@ func queueTimeoutError(ctx context.Context, what string) *Error {
 	return newError(ErrOverloaded, cause, "%s: not sent in time, since other calls are in progress: allow more time", what)
 }
 
-// callLimit has an item for each call in progress.
-type callLimit chan struct{}
-
-func (l callLimit) leave() { <-l }
-
-func (l callLimit) enter(ctx context.Context, what string, deadline time.Time) error {
-	select {
-	case l <- struct{}{}:
-		return nil
-	default:
-	}
-	select {
-	case l <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return contextError(ctx, what, nil)
-	case <-time.After(time.Until(deadline) / 10 * 9):
-		return newError(ErrOverloaded, nil, "%s: not sent, since %d calls of its kind are in progress: make fewer at once", what, cap(l))
-	}
-}
-
-// attemptTime leaves time for another attempt, so a paused node does not use up the deadline.
-func (c *Client) attemptTime(p policy, remaining time.Duration) time.Duration {
-	if p.atMostOnce {
-		return remaining
-	}
-	share := min(remaining, c.timeout)
-	if len(c.endpoints) > 1 {
-		share /= 2
-		if p.writes && p.limit != nil {
-			share = min(share, maxWriteAttemptTime)
-		}
-	}
-	return min(remaining, max(share, p.wait+minAttemptTime))
-}
-
 // failOver moves all calls from a failed node to the next, unless another call has done so.
 func (c *Client) failOver(failed *endpoint, failure *Error) {
 	next := c.endpoints[(slices.Index(c.endpoints, failed)+1)%len(c.endpoints)]
@@ -173,28 +117,16 @@ func (c *Client) failOver(failed *endpoint, failure *Error) {
 	}
 }
 
-// retryDelay is the time before the next attempt. The first round over the nodes has no back-off.
-func (c *Client) retryDelay(attempt int, failure *Error) time.Duration {
-	round := attempt - (len(c.endpoints) - 1)
-	if round < 0 {
-		return failure.RetryDelay
+// callOnce makes one attempt of a call. The requests of an attachment have their own rules for repeating.
+func callOnce[Request, Response any](
+	ctx context.Context, endpoint *endpoint, timeout time.Duration,
+	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, *Error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	response, err := method(endpoint.api, ctx, request)
+	if err != nil {
+		return response, endpoint.failure(ctx, err)
 	}
-	return max(failure.RetryDelay, backoff(round, initialBackoff, maxBackoff))
-}
-
-func finalError(ctx context.Context, p policy, last *Error, hadUnknownOutcome bool) *Error {
-	if last.Code == ErrTimeout && last.cause == nil {
-		last.cause = context.DeadlineExceeded // the node has noticed the deadline first
-	}
-	if !hadUnknownOutcome || last.isOutcomeUnknown() || last.isPermanentRefusal(p.conditions) {
-		return last
-	}
-	// last is not wrapped: errors.Is must not find a code that implies that the call had no effect.
-	return newError(ErrOutcomeUnknown, ctx.Err(), "an earlier attempt may have succeeded; %s", last.Message)
-}
-
-// hasEnded also compares the deadline, whose timer may not have run yet.
-func hasEnded(ctx context.Context) bool {
-	deadline, hasDeadline := ctx.Deadline()
-	return ctx.Err() != nil || (hasDeadline && !time.Now().Before(deadline))
+	return response, nil
 }

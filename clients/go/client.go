@@ -19,10 +19,12 @@ import (
 )
 
 const (
+	// It covers a leader's fail-over at the default lease, and a caller still gets its error soon.
 	defaultTimeout = 10 * time.Second
 	// Maximum concurrent reads of keys, and as many writes. Each may take a connection, and further calls queue.
 	maxKeyCalls = 256
-	// Maximum times that Close waits for work under a lock or permit, and for calls in progress.
+	// Maximum times that Close waits for work under a lock or permit, and for calls in progress. Both fit into the
+	// 10 seconds after which Docker kills a stopping container.
 	closeWorkTimeout  = 5 * time.Second
 	closeDrainTimeout = 2 * time.Second
 )

@@ -223,3 +223,9 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 	}
 	return context.WithTimeout(ctx, timeout)
 }
+
+// hasEnded also compares the deadline, whose timer may not have run yet.
+func hasEnded(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || (hasDeadline && !time.Now().Before(deadline))
+}

@@ -20,7 +20,7 @@ func (c *Client) eachQueue(visit func(*callQueue)) {
 func (c *Client) TakeSlots(late time.Duration) {
 	c.eachQueue(func(q *callQueue) {
 		for i := range q.slots {
-			q.slots[i] = time.Now().Add(late)
+			q.slots[i].lateAt = time.Now().Add(late)
 		}
 		q.flush()
 	})

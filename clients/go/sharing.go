@@ -11,14 +11,14 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// A larger request never queues.
+// A larger request never queues. It gains little from sharing, and would delay the small ones.
 const maxSharedRequest = 64 << 10
 
 // errNotSent ends an attempt whose context ended while it was queued.
 var errNotSent = errors.New("the call was not sent")
 
 // sharingAPI is a generated client whose concurrent calls share requests. It only changes how one attempt travels.
-// src/client/DESIGN.md has the rules.
+// src/client/DESIGN.md has the rules, under "Shared requests".
 type sharingAPI struct {
 	api
 	reads, writes, claims *callQueue
@@ -107,19 +107,13 @@ func share[Request proto.Message, Response any, Pointer messagePointer[Response]
 		return sendAlone(ctx, request)
 	}
 
-	encoded, err := proto.Marshal(request)
-	if err != nil {
-		return nil, encodingError()
-	}
-	// Config.TokenFunc may choose the token by the context, so only calls with the same token share a request.
-	token, err := q.endpoint.tokenFor(ctx)
+	call, err := newQueuedCall(ctx, q.endpoint, method, request)
 	if err != nil {
 		return nil, err
 	}
-	call := &queuedCall{ctx: ctx, token: token, mayWait: mayWait, wire: pb.BatchedCall{Method: method, Request: encoded}}
 	var queuedAt time.Time
 	if isAcquisition {
-		call.abandoned, queuedAt = abandonedOf(ctx), time.Now()
+		call.mayWait, call.abandoned, queuedAt = mayWait, abandonedOf(ctx), time.Now()
 	}
 	result := q.await(call)
 	switch {
@@ -140,6 +134,19 @@ func share[Request proto.Message, Response any, Pointer messagePointer[Response]
 		return nil, q.endpoint.connectionError(err)
 	}
 	return response, nil
+}
+
+func newQueuedCall(ctx context.Context, e *endpoint, method string, request proto.Message) (*queuedCall, error) {
+	encoded, err := proto.Marshal(request)
+	if err != nil {
+		return nil, encodingError()
+	}
+	// Config.TokenFunc may choose the token by the context, so only calls with the same token share a request.
+	token, err := e.tokenFor(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &queuedCall{ctx: ctx, token: token, wire: pb.BatchedCall{Method: method, Request: encoded}}, nil
 }
 
 // afterWaiting returns a copy of an acquisition that keeps its position in the leader's queue, and the end of its wait.

@@ -10,11 +10,14 @@ import (
 )
 
 const (
-	// Calls queue while this number of requests of their kind is in flight.
+	// Calls queue while this number of requests of their kind is in flight. The node works on one while the next travels,
+	// and more would make the batches smaller.
 	maxInFlight = 2
-	// A request is late after this time, and no longer counts as in flight.
+	// A request is late after this time, and no longer counts as in flight. It is longer than a usual commit, and bounds
+	// the delay behind a slow request.
 	lateAfter = 20 * time.Millisecond
-	// Time without batches after an address has refused one.
+	// Time without batches after an address has refused one. An older node gets few useless requests, and its update is
+	// noticed soon.
 	refusalTime = time.Minute
 )
 
@@ -26,19 +29,29 @@ type callQueue struct {
 
 	mu    sync.Mutex
 	calls []*queuedCall
-	// The time at which each request in flight becomes late. A slot is free after its time.
-	slots [maxInFlight]time.Time
+	slots [maxInFlight]slot
 	// The slot of an acquisition that went alone, and may wait at the node. No call queues behind it. While the slot is
 	// taken, other such acquisitions go in batches, where they do not wait.
-	waiterSlot   time.Time
+	waiterSlot slot
+	// Until this time all calls go alone, since the address has refused a batch.
 	refusedUntil time.Time
 	// Runs flush when a request becomes late.
 	timer *time.Timer
 }
 
+// slot is the place of one request in flight. It is free when that request has ended or is late.
+type slot struct{ lateAt time.Time }
+
+func (s *slot) isFree(now time.Time) bool { return !now.Before(s.lateAt) }
+
+func (s *slot) take(now time.Time) takenSlot {
+	s.lateAt = now.Add(lateAfter)
+	return takenSlot{s, s.lateAt}
+}
+
 // takenSlot is one request's use of a slot. The zero value is that of a request that does not count as in flight.
 type takenSlot struct {
-	slot   *time.Time
+	slot   *slot
 	lateAt time.Time
 }
 
@@ -93,31 +106,30 @@ func (q *callQueue) tryAlone(mayWait bool) (takenSlot, bool) {
 	return q.takeSlotAlone(mayWait, now)
 }
 
+// takeSlotAlone takes a slot for a call that goes as its own method. It fails while all slots are taken. An acquisition
+// that may wait takes the waiter's slot instead, and also fails while that slot is taken.
 func (q *callQueue) takeSlotAlone(mayWait bool, now time.Time) (takenSlot, bool) {
-	slot := q.nextSlot()
-	if mayWait && !now.Before(*slot) {
-		slot = &q.waiterSlot
-	}
-	if now.Before(*slot) {
+	next := q.nextSlot()
+	switch {
+	case !next.isFree(now):
 		return takenSlot{}, false
+	case !mayWait:
+		return next.take(now), true
+	case q.waiterSlot.isFree(now):
+		return q.waiterSlot.take(now), true
 	}
-	return take(slot, now), true
+	return takenSlot{}, false
 }
 
 // nextSlot returns the slot that is free first.
-func (q *callQueue) nextSlot() *time.Time {
+func (q *callQueue) nextSlot() *slot {
 	next := &q.slots[0]
 	for i := range q.slots {
-		if q.slots[i].Before(*next) {
+		if q.slots[i].lateAt.Before(next.lateAt) {
 			next = &q.slots[i]
 		}
 	}
 	return next
-}
-
-func take(slot *time.Time, now time.Time) takenSlot {
-	*slot = now.Add(lateAfter)
-	return takenSlot{slot, *slot}
 }
 
 // free ends a request.
@@ -127,8 +139,8 @@ func (q *callQueue) free(taken takenSlot) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if taken.slot.Equal(taken.lateAt) { // else another request has the slot
-		*taken.slot = time.Time{}
+	if taken.slot.lateAt.Equal(taken.lateAt) { // else the request was late, and another has the slot
+		*taken.slot = slot{}
 		q.flush()
 	}
 }
@@ -145,7 +157,8 @@ func (q *callQueue) stopBatches() {
 func (q *callQueue) await(call *queuedCall) callResult {
 	call.result = make(chan callResult, 1)
 	q.mu.Lock()
-	if q.calls = append(q.calls, call); len(q.calls) == 1 {
+	q.calls = append(q.calls, call)
+	if len(q.calls) == 1 { // for a longer queue the timer runs already
 		q.flush()
 	}
 	q.mu.Unlock()
@@ -166,25 +179,35 @@ func (q *callQueue) await(call *queuedCall) callResult {
 
 // interrupt returns the result of a call whose context has ended, or whose caller has gone.
 func (q *callQueue) interrupt(call *queuedCall) callResult {
+	switch {
+	case q.remove(call):
+		return callResult{err: call.notSentError()}
+	case call.batch == nil:
+		return <-call.result // flush has given it a result without a batch
+	}
+	return q.interruptInBatch(call)
+}
+
+// remove returns false if the call has left the queue already.
+func (q *callQueue) remove(call *queuedCall) bool {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	position := slices.Index(q.calls, call)
 	if position >= 0 {
 		q.calls = slices.Delete(q.calls, position, position+1)
 	}
-	q.mu.Unlock()
-	if position >= 0 {
-		return callResult{err: call.notSentError()}
-	}
-	if call.batch == nil {
-		return <-call.result // flush has sent it
-	}
+	return position >= 0
+}
+
+// interruptInBatch waits for the result until the call's context ends. A canceled acquisition waits beyond that: no
+// cancellation reaches it in a batch, and only its result can release its grant.
+func (q *callQueue) interruptInBatch(call *queuedCall) callResult {
 	select {
 	case result := <-call.result:
 		return result
 	case <-call.ctx.Done():
 	}
-	// No cancellation reaches an acquisition in a batch, and only its result can release its grant.
-	if call.abandoned != nil && call.ctx.Err() == context.Canceled {
+	if isAcquisition := call.abandoned != nil; isAcquisition && call.ctx.Err() == context.Canceled {
 		select {
 		case result := <-call.result:
 			return result
@@ -199,20 +222,35 @@ func (q *callQueue) flush() {
 	if len(q.calls) == 0 {
 		return
 	}
-	now, slot := time.Now(), q.nextSlot()
-	isRefused := now.Before(q.refusedUntil)
-	if !isRefused && now.Before(*slot) {
-		q.flushAfter(slot.Sub(now))
-		return
-	}
-	calls := slices.DeleteFunc(q.calls, func(call *queuedCall) bool {
-		err := call.notSentError()
-		if err != nil || isRefused {
-			call.result <- callResult{err: err, sendAlone: err == nil}
+	now, next := time.Now(), q.nextSlot()
+	switch {
+	case now.Before(q.refusedUntil):
+		for _, call := range q.takeCalls() {
+			call.result <- callResult{sendAlone: true}
 		}
-		return err != nil || isRefused
-	})
+	case next.isFree(now):
+		q.sendCalls(q.takeCalls(), next, now)
+	default:
+		q.flushAfter(next.lateAt.Sub(now))
+	}
+}
+
+// takeCalls empties the queue, and returns the calls that may still be sent. The others get their errors.
+func (q *callQueue) takeCalls() []*queuedCall {
+	live := q.calls[:0]
+	for _, call := range q.calls {
+		if err := call.notSentError(); err != nil {
+			call.result <- callResult{err: err}
+		} else {
+			live = append(live, call)
+		}
+	}
 	q.calls = nil
+	return live
+}
+
+// sendCalls lets a single call go as its own method. Other calls leave in batches, which share the free slot.
+func (q *callQueue) sendCalls(calls []*queuedCall, free *slot, now time.Time) {
 	if len(calls) == 1 {
 		if taken, ok := q.takeSlotAlone(calls[0].mayWait, now); ok {
 			calls[0].result <- callResult{sendAlone: true, slot: taken}
@@ -221,7 +259,7 @@ func (q *callQueue) flush() {
 	}
 	for len(calls) > 0 {
 		var next *batch
-		next, calls = newBatch(q, calls, take(slot, now))
+		next, calls = newBatch(q, calls, free.take(now))
 		go next.run()
 	}
 }

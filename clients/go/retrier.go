@@ -1,0 +1,120 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+)
+
+const (
+	// Pauses between attempts. A short fault stays unnoticed, and a node that has recovered is found within a second.
+	initialBackoff = 50 * time.Millisecond
+	maxBackoff     = time.Second
+	// Minimum timeout of an attempt that may be repeated. A busy node may need that long.
+	minAttemptTime = time.Second
+	// Minimum time for a retry after a timeout. A shorter retry would time out too, and skip a working node.
+	minRetryTime = 50 * time.Millisecond
+	// Maximum timeout of a write's attempt, with several nodes. Later attempts must fit before its ValidUntil.
+	maxWriteAttemptTime = 15 * time.Second
+	// Retry delay of a failure that is not retried.
+	never time.Duration = math.MaxInt64
+)
+
+// retrier follows the attempts of one call. It decides how long each may take, whether another follows, and which error
+// the caller gets.
+type retrier struct {
+	client   *Client
+	policy   policy
+	deadline time.Time
+	// Number of the current attempt, from 0.
+	attempt int
+	// Failure of the latest attempt. nil before the first failure.
+	last *Error
+	// Whether an attempt that was repeated may have changed something.
+	hadUnknownOutcome bool
+}
+
+// attemptTime is the timeout of the next attempt. With several nodes it leaves time for another attempt, so a paused
+// node does not use up the deadline.
+func (r *retrier) attemptTime() time.Duration {
+	remaining := time.Until(r.deadline)
+	if r.policy.atMostOnce {
+		return remaining
+	}
+	share := min(remaining, r.client.timeout)
+	if len(r.client.endpoints) > 1 {
+		share /= 2
+		if writesKeys := r.policy.writes && r.policy.limit != nil; writesKeys {
+			share = min(share, maxWriteAttemptTime)
+		}
+	}
+	return min(remaining, max(share, r.policy.wait+minAttemptTime))
+}
+
+// awaitNextAttempt makes the pause after a failed attempt. It returns false at once if no attempt may follow.
+func (r *retrier) awaitNextAttempt(ctx context.Context) bool {
+	pause, remaining := r.client.retryDelay(r.attempt, r.last), time.Until(r.deadline)
+	if !r.isSafeToRepeat() || r.wasLastWait(remaining) || r.isTooLate(pause, remaining) {
+		return false
+	}
+	if r.policy.writes && r.last.isOutcomeUnknown() {
+		r.hadUnknownOutcome = true
+	}
+	r.attempt++
+	sleep(ctx, pause)
+	return true
+}
+
+func (r *retrier) isSafeToRepeat() bool {
+	return r.last.hadNoEffect() || (r.last.isOutcomeUnknown() && !r.policy.atMostOnce)
+}
+
+// wasLastWait reports whether a call that waits at a node has tried each node, or has no time for another whole wait.
+func (r *retrier) wasLastWait(remaining time.Duration) bool {
+	hasTriedAll := r.attempt == len(r.client.endpoints)-1
+	return r.policy.wait > 0 && (hasTriedAll || remaining < r.policy.wait+minAttemptTime)
+}
+
+// isTooLate reports whether the next attempt would begin just before the deadline. It would time out, and hide the
+// reason of the failures before it.
+func (r *retrier) isTooLate(pause, remaining time.Duration) bool {
+	if r.last.Code == ErrTimeout && remaining < minRetryTime {
+		return true
+	}
+	neededForAttempt := min(remaining/2, minAttemptTime)
+	return pause >= remaining-neededForAttempt
+}
+
+// finalError is the error of a call whose last attempt is not repeated.
+func (r *retrier) finalError(ctx context.Context) *Error {
+	last := r.last
+	if last.Code == ErrTimeout && last.cause == nil {
+		last.cause = context.DeadlineExceeded // the node has noticed the deadline first
+	}
+	if !r.hadUnknownOutcome || last.isOutcomeUnknown() || last.isPermanentRefusal(r.policy.conditions) {
+		return last
+	}
+	// last is not wrapped: errors.Is must not find a code that implies that the call had no effect.
+	return newError(ErrOutcomeUnknown, ctx.Err(), "an earlier attempt may have succeeded; %s", last.Message)
+}
+
+// interruptedError is the error of a call whose context has ended.
+func (r *retrier) interruptedError(ctx context.Context) *Error {
+	mayHaveEffect := r.last != nil && (r.policy.writes || r.policy.atMostOnce)
+	if cause := context.Cause(ctx); mayHaveEffect && errors.Is(cause, ErrClaimLost) {
+		// The loss is not wrapped, since its code implies that the call had no effect.
+		const fix = "check whether the call took effect"
+		return newError(ErrOutcomeUnknown, ctx.Err(), "%s: interrupted (%s): %s", r.policy.what, asError(cause).Message, fix)
+	}
+	return contextError(ctx, r.policy.what, r.last)
+}
+
+// retryDelay is the time before the next attempt. The first round over the nodes has no back-off.
+func (c *Client) retryDelay(attempt int, failure *Error) time.Duration {
+	round := attempt - (len(c.endpoints) - 1)
+	if round < 0 {
+		return failure.RetryDelay
+	}
+	return max(failure.RetryDelay, backoff(round, initialBackoff, maxBackoff))
+}

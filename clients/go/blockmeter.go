@@ -7,12 +7,13 @@ import (
 )
 
 const (
+	// Time between two checks. A block is measured as up to this much too short.
 	blockCheckInterval = 250 * time.Millisecond
-	// A timer that is later than this shows a block.
+	// A timer that is later than this shows a block. The timers of a healthy process are far less late.
 	minBlock = 500 * time.Millisecond
-	// Number of blocks that are remembered.
+	// Number of blocks that are remembered. It bounds the memory of a process that is blocked again and again.
 	maxBlocks = 32
-	// Time after its end for which a block explains a failed request.
+	// Time after its end for which a block explains a failed request. A deadline is checked within this time.
 	blockMemory = maxCheckInterval + blockCheckInterval
 )
 
@@ -59,7 +60,8 @@ func (m *blockMeter) check() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.measureLocked()
-	if m.dueAt = (time.Time{}); time.Now().Before(m.until) {
+	m.dueAt = time.Time{}
+	if time.Now().Before(m.until) {
 		m.scheduleLocked()
 	}
 }

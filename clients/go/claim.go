@@ -10,14 +10,26 @@ import (
 )
 
 const (
-	// Minimum time between two renewals, and minimum timeout of a renewal.
+	// Minimum time between two renewals, and minimum timeout of a renewal. A lease that is almost over causes no busy loop.
 	minRenewalInterval = 10 * time.Millisecond
 	// Maximum time between two checks of the deadline. Timers do not count a suspend of the machine.
 	maxCheckInterval = time.Second
-	// Timeouts of a release. The second is for a claim that was lost or never confirmed.
-	releaseTimeout     = 5 * time.Second
+	// Timeout of a release. After half a default lease, a release would save the waiters little.
+	releaseTimeout = 5 * time.Second
+	// Timeout of the release of a claim that was lost or never confirmed. It has probably ended, and the node may be gone.
 	lostReleaseTimeout = 500 * time.Millisecond
 )
+
+// renewalInterval is the time from a successful renewal to the next. It leaves most of the lease for an outage.
+func renewalInterval(lease time.Duration) time.Duration { return lease / 8 }
+
+// renewalRetryInterval is the time between renewals while none succeeds. The first one after an outage is then soon.
+func renewalRetryInterval(lease time.Duration) time.Duration {
+	return max(minRenewalInterval, lease/32)
+}
+
+// renewalTimeout limits each renewal, so at most eight are in progress at a silent node.
+func renewalTimeout(lease time.Duration) time.Duration { return max(minRenewalInterval, lease/4) }
 
 // grant is a node's response to an acquisition, with the calls that renew and release it.
 type grant struct {
@@ -47,14 +59,13 @@ type claim struct {
 	interrupt context.CancelCauseFunc
 	// Whether the program works under the claim: it has passed a function, or taken the context.
 	hasWork atomic.Bool
-	// Closes when the claim is confirmed.
+	// Closes, under mu, when the lease is first known to be valid.
 	confirmed chan struct{}
 	renewals  sync.WaitGroup
 	endOnce   sync.Once
 
-	mu          sync.Mutex
-	isConfirmed bool
-	lease       time.Duration
+	mu    sync.Mutex
+	lease time.Duration
 	// End of the claim. Before the confirmation: the end of the wait for it.
 	deadline time.Time
 	// Time of the next renewal. It stays in the past until one succeeds.
@@ -75,7 +86,7 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 	cl.workCtx, cl.interrupt = context.WithCancelCause(cl.ctx)
 	cl.deadline = time.Now().Add(g.lease)
 	// After a longer wait the lease is uncertain, and a renewal must confirm it.
-	if !hasPassed(g.sentAt.Add(g.lease / 8)) {
+	if !hasPassed(g.sentAt.Add(renewalInterval(g.lease))) {
 		cl.extend(g.sentAt, g.lease)
 	}
 	cl.keepAlive()
@@ -121,11 +132,12 @@ func (cl *claim) keepAlive() {
 	}
 	now := time.Now()
 	if !now.Before(cl.renewAt) && !now.Before(cl.retryAt) {
-		cl.retryAt = now.Add(max(minRenewalInterval, cl.lease/32))
+		cl.retryAt = now.Add(renewalRetryInterval(cl.lease))
 		cl.renewals.Add(1)
-		go cl.renew(max(minRenewalInterval, cl.lease/4))
+		go cl.renew(renewalTimeout(cl.lease))
 	}
-	pause := min(cl.deadline.Sub(now), max(cl.renewAt.Sub(now), cl.retryAt.Sub(now)), maxCheckInterval)
+	untilRenewal := max(cl.renewAt.Sub(now), cl.retryAt.Sub(now))
+	pause := min(untilRenewal, cl.deadline.Sub(now), maxCheckInterval)
 	cl.client.blocks.watchFor(pause + blockCheckInterval)
 	if cl.timer == nil {
 		cl.timer = time.AfterFunc(pause, cl.keepAlive)
@@ -163,6 +175,7 @@ func (cl *claim) renew(timeout time.Duration) {
 	}
 }
 
+// extend applies the lease of a response whose request was sent at sentAt.
 func (cl *claim) extend(sentAt time.Time, lease time.Duration) {
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
@@ -170,12 +183,13 @@ func (cl *claim) extend(sentAt time.Time, lease time.Duration) {
 	if hasPassed(cl.deadline) {
 		return
 	}
-	if deadline := sentAt.Add(lease); !cl.isConfirmed || deadline.After(cl.deadline) {
+	// Responses may overtake each other, so a confirmed deadline only grows.
+	isFirst := !isClosed(cl.confirmed)
+	if deadline := sentAt.Add(lease); isFirst || deadline.After(cl.deadline) {
 		cl.deadline = deadline
 	}
-	cl.lease, cl.renewAt, cl.renewalFailure = lease, time.Now().Add(lease/8), nil
-	if !cl.isConfirmed {
-		cl.isConfirmed = true
+	cl.lease, cl.renewAt, cl.renewalFailure = lease, time.Now().Add(renewalInterval(lease)), nil
+	if isFirst {
 		close(cl.confirmed)
 	}
 }
@@ -187,6 +201,7 @@ func (cl *claim) err() error {
 	return cl.errLocked()
 }
 
+// errLocked first ends the claim if its deadline has passed.
 func (cl *claim) errLocked() error {
 	if cl.ctx.Err() == nil && hasPassed(cl.deadline) {
 		blocked := cl.client.blocks.causeOfExpiry(cl.lease)
@@ -209,31 +224,6 @@ func (cl *claim) workErr() error {
 		return nil
 	}
 	return cmp.Or(cl.err(), context.Cause(cl.workCtx))
-}
-
-// endWork interrupts the work under all claims, and waits until that work has released them. A claim whose work takes
-// longer than closeWorkTimeout is left to expire.
-func (c *Client) endWork() {
-	var claims []*claim
-	for held := range c.claims.Range {
-		claims = append(claims, held.(*claim))
-		held.(*claim).interrupt(closedError())
-	}
-	waiting, cancel := context.WithTimeout(context.Background(), closeWorkTimeout)
-	defer cancel()
-	for _, cl := range claims {
-		if !cl.hasWork.Load() {
-			continue
-		}
-		select {
-		case <-cl.ctx.Done():
-		case <-waiting.Done():
-			cl.endOnce.Do(func() {
-				c.logger.Warn(cl.what + " is left to expire, since its work has not ended: return and release it when the context ends")
-				cl.cancel(closedError())
-			})
-		}
-	}
 }
 
 func (cl *claim) lose(reason string) {
@@ -261,6 +251,7 @@ func (cl *claim) end(reason error) {
 	})
 }
 
+// releaseGrant releases a grant at a node. It only logs a failure, and only if the grant was still held.
 func (c *Client) releaseGrant(what string, g grant, isHeld bool) {
 	timeout := lostReleaseTimeout
 	if isHeld {
@@ -280,6 +271,7 @@ func (cl *claim) bind(ctx context.Context) (context.Context, context.CancelCause
 	return claimContext{ctx, cancel, cl}, func(cause error) { stopFollowing(); cancel(cause) }
 }
 
+// context returns the context for work under the claim. From then on Close waits for that work.
 func (cl *claim) context() context.Context {
 	if cl == nil {
 		return context.Background()
@@ -308,52 +300,4 @@ func (cl *claim) run(ctx context.Context, work func(context.Context) error) erro
 		return ended
 	}
 	return errors.Join(ended, err)
-}
-
-// claimContext compares the clock in Done and Err, since timers run late after a pause.
-type claimContext struct {
-	context.Context
-	cancel context.CancelCauseFunc
-	claim  interface{ err() error }
-}
-
-// childOf returns a child of ctx that compares the clock if ctx does.
-func childOf(ctx context.Context) claimContext {
-	child, cancel := context.WithCancelCause(ctx)
-	return claimContext{child, cancel, parentContext{ctx}}
-}
-
-type parentContext struct{ context.Context }
-
-func (p parentContext) err() error { return causeOf(p.Context) }
-
-// causeOf is like context.Cause, and lets a claimContext compare the clock first.
-func causeOf(ctx context.Context) error {
-	if ctx.Err() == nil {
-		return nil
-	}
-	return context.Cause(ctx)
-}
-
-func (c claimContext) Done() <-chan struct{} {
-	c.check()
-	return c.Context.Done()
-}
-
-func (c claimContext) Err() error {
-	c.check()
-	return c.Context.Err()
-}
-
-func (c claimContext) check() {
-	if err := c.claim.err(); err != nil {
-		c.cancel(err)
-	}
-}
-
-// hasPassed reads both clocks: the monotonic one stands still while the machine is suspended, and the wall clock can be
-// set back.
-func hasPassed(deadline time.Time) bool {
-	now := time.Now()
-	return !now.Before(deadline) || !now.Round(0).Before(deadline)
 }

@@ -157,15 +157,7 @@ func (c *Client) Close() error {
 		c.endClaims()
 		<-c.waits.close()
 		c.endWork()
-		var releases sync.WaitGroup
-		for held := range c.claims.Range {
-			releases.Add(1)
-			go func() {
-				defer releases.Done()
-				held.(*claim).end(closedError())
-			}()
-		}
-		releases.Wait()
+		c.releaseClaims()
 		c.calls.closeWithin(closeDrainTimeout)
 		c.finishClose()
 		c.closeIdleConnections()
@@ -177,4 +169,42 @@ func (c *Client) closeIdleConnections() {
 	if c.transport != nil {
 		c.transport.CloseIdleConnections()
 	}
+}
+
+// endWork interrupts the work under all claims, and waits until that work has released them. A claim whose work takes
+// longer than closeWorkTimeout is left to expire.
+func (c *Client) endWork() {
+	var claims []*claim
+	for held := range c.claims.Range {
+		claims = append(claims, held.(*claim))
+		held.(*claim).interrupt(closedError())
+	}
+	waiting, cancel := context.WithTimeout(context.Background(), closeWorkTimeout)
+	defer cancel()
+	for _, cl := range claims {
+		if !cl.hasWork.Load() {
+			continue
+		}
+		select {
+		case <-cl.ctx.Done():
+		case <-waiting.Done():
+			cl.endOnce.Do(func() {
+				c.logger.Warn(cl.what + " is left to expire, since its work has not ended: return and release it when the context ends")
+				cl.cancel(closedError())
+			})
+		}
+	}
+}
+
+// releaseClaims releases all remaining claims at once, and waits for that.
+func (c *Client) releaseClaims() {
+	var releases sync.WaitGroup
+	for held := range c.claims.Range {
+		releases.Add(1)
+		go func() {
+			defer releases.Done()
+			held.(*claim).end(closedError())
+		}()
+	}
+	releases.Wait()
 }

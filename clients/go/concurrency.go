@@ -229,3 +229,10 @@ func hasEnded(ctx context.Context) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	return ctx.Err() != nil || (hasDeadline && !time.Now().Before(deadline))
 }
+
+// hasPassed reads both clocks: the monotonic one stands still while the machine is suspended, and the wall clock can be
+// set back.
+func hasPassed(deadline time.Time) bool {
+	now := time.Now()
+	return !now.Before(deadline) || !now.Round(0).Before(deadline)
+}

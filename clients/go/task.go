@@ -12,12 +12,13 @@ import (
 )
 
 const (
-	// Pauses before a failed task runs again.
+	// Pauses before a failed task runs again. A task that fails at once floods neither the log nor its own backend.
 	initialTaskBackoff = time.Second
 	maxTaskBackoff     = time.Minute
-	// Number of failures in a row, under one claim, from which a task keeps failing.
+	// Number of failures in a row, under one claim, from which a task keeps failing. Their pauses last up to 15 seconds, so
+	// a short fault causes no hand-over.
 	keepsFailingFrom = 5
-	// An attempt that runs for this time resets the count of failures, and the back-off.
+	// An attempt that runs for this time resets the count of failures, and the back-off. Its failure is a new fault.
 	stableAttemptTime = time.Minute
 )
 
@@ -64,7 +65,8 @@ func (t *heldTask) repeat(ctx context.Context, held Held) (yields bool) {
 		}
 		t.logger.Error("a task has failed: calling it again", "error", err)
 		t.total.Add(1)
-		if t.failures.Add(1); t.keepsFailing() && t.mayYield != nil && t.mayYield() {
+		t.failures.Add(1)
+		if t.keepsFailing() && t.mayYield != nil && t.mayYield() {
 			return true
 		}
 		t.pause(ctx)

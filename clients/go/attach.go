@@ -10,7 +10,8 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Time for which Attach waits for its node, if its context has no deadline.
+// Time for which Attach waits for its node, if its context has no deadline. A node that starts beside the process may
+// need that long for its store.
 const defaultAttachTimeout = time.Minute
 
 // Timeout of one request for an attachment. A node responds from its memory, so a silent one gets the next request soon.
@@ -22,7 +23,8 @@ const (
 	maxRefusalBackoff     = 10 * time.Second
 )
 
-// drainTimeout limits the wait of Close for running handlers, before it ends their contexts.
+// drainTimeout limits the wait of Close for running handlers, before it ends their contexts. So a planned stop fails no
+// quick message.
 const drainTimeout = 500 * time.Millisecond
 
 // AttachConfig has the settings of an [AttachedNode]. All are optional.
@@ -104,22 +106,28 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	if config.Background {
 		return n, nil
 	}
+	if failure := n.awaitEstablished(ctx); failure != nil {
+		n.Close()
+		return nil, failure
+	}
+	return n, nil
+}
 
+// awaitEstablished returns nil when the first stream has responded, unless the node has refused something before.
+func (n *AttachedNode) awaitEstablished(ctx context.Context) *Error {
 	ctx, cancel := withDefaultTimeout(ctx, defaultAttachTimeout)
 	defer cancel()
-	var failure *Error
 	select {
 	case <-n.established:
-		if len(n.refused) == 0 {
-			return n, nil
+		if len(n.refused) > 0 { // a role that the node cannot grant does not stop the stream
+			return <-n.refused
 		}
-		failure = <-n.refused
-	case failure = <-n.refused:
+		return nil
+	case failure := <-n.refused:
+		return failure
 	case <-ctx.Done():
-		failure = contextError(ctx, "Attach", n.outages.lastFailure())
+		return contextError(ctx, "Attach", n.outages.lastFailure())
 	}
-	n.Close()
-	return nil, failure
 }
 
 func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
@@ -175,6 +183,7 @@ func (n *AttachedNode) stayAttached() {
 func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, &pb.AttachRequest{Process: n.worker})
 	if failure != nil {
+		// An older node does not know the call. A newer one without the flag names it in its own error.
 		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0)
 		if isUnknown && !strings.Contains(failure.Message, "--attach") {
 			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.endpoints[0].url)
@@ -197,7 +206,8 @@ func (n *AttachedNode) report(source outageSource, failure *Error) {
 
 // reportExpiry logs the loss of grants by time, and returns its reason. It runs under the lock of the grants.
 func (n *AttachedNode) reportExpiry(subjects []grantSubject, lease time.Duration) (reason string) {
-	blocked, shards, leads := n.blocks.causeOfExpiry(lease), len(subjects), slices.Contains(subjects, leadership)
+	blocked := n.blocks.causeOfExpiry(lease)
+	leads, shards := slices.Contains(subjects, leadership), len(subjects)
 	if leads {
 		shards--
 	}

@@ -82,19 +82,25 @@ func (q *serialQueue) add(next func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.queued = append(q.queued, next)
-	q.isRunning = q.isRunning || q.gate.spawn(func() {
-		for batch := q.take(); len(batch) > 0; batch = q.take() {
-			for _, each := range batch {
-				each()
-			}
-		}
-	})
+	if !q.isRunning {
+		q.isRunning = q.gate.spawn(q.runAll)
+	}
 }
 
-func (q *serialQueue) take() (batch []func()) {
+func (q *serialQueue) runAll() {
+	for batch := q.take(); len(batch) > 0; batch = q.take() {
+		for _, each := range batch {
+			each()
+		}
+	}
+}
+
+// take empties the queue. If it was empty, the caller must end.
+func (q *serialQueue) take() []func() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	batch, q.queued, q.isRunning = q.queued, nil, len(q.queued) > 0
+	batch := q.queued
+	q.queued, q.isRunning = nil, len(batch) > 0
 	return batch
 }
 
@@ -122,14 +128,8 @@ var closedChannel = func() chan struct{} {
 	return channel
 }()
 
-func isClosed(channel <-chan struct{}) bool {
-	select {
-	case <-channel:
-		return true
-	default:
-		return false
-	}
-}
+// isClosed is for a channel on which nothing is sent.
+func isClosed(channel <-chan struct{}) bool { return poll(channel) }
 
 // await returns false if ctx ends before the channel closes.
 func await(ctx context.Context, channel <-chan struct{}) bool {
@@ -146,6 +146,16 @@ func offer[T any](channel chan<- T, value T) {
 	select {
 	case channel <- value:
 	default:
+	}
+}
+
+// poll takes a value from a channel if it has one, and reports whether it had.
+func poll[T any](channel <-chan T) bool {
+	select {
+	case <-channel:
+		return true
+	default:
+		return false
 	}
 }
 

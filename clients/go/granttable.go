@@ -22,8 +22,9 @@ func shardOf(key string, shards uint32) grantSubject {
 	return grantSubject(xxh64([]byte(key)) % uint64(shards))
 }
 
-// grantTable decides which grants of one attachment the process holds, and until when: rules 5 and 6 of "Attaching" in
-// src/client/DESIGN.md. It has no lock and no timer. The zero value holds nothing.
+// grantTable decides which grants of one attachment the process holds, and until when. Only the newest response counts,
+// its leases count from when its request was sent, and a lost token never returns. It has no lock and no timer. The zero
+// value holds nothing.
 type grantTable struct {
 	// Sequence of the last applied response, and the tokens that it listed.
 	applied uint64

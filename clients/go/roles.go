@@ -74,7 +74,8 @@ func (n *AttachedNode) whileGranted(
 		return
 	}
 	defer n.work.leave()
-	defer n.assume(r)()
+	resign := n.assume(r)
+	defer resign()
 	ctx, stop := untilStopped(ctx, n.leaving)
 	defer stop()
 	for ctx.Err() == nil {
@@ -91,7 +92,8 @@ func (n *AttachedNode) whileGranted(
 // runUnder repeats task until it returns nil, or ctx or the grant ends. Then it leaves the grant.
 func runUnder(ctx context.Context, g *attachedGrant, task *heldTask) {
 	defer g.leave()
-	defer g.addTask(task)()
+	removeTask := g.addTask(task)
+	defer removeTask()
 	ctx, cancel := context.WithCancelCause(ctx)
 	// The context outlasts a task that has returned nil, for the goroutines that it has started.
 	stopFollowing := context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })

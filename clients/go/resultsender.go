@@ -6,11 +6,13 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Limits of FinishDeliveries: requests in flight, and the results and bytes of one request.
 const (
+	// Maximum requests of FinishDeliveries in flight. The node works on one while the next travels.
 	maxResultRequests = 2
-	maxResults        = 256
-	maxResultBytes    = 256 << 10
+	// Maximum results of one request. The cost of the request is then negligible.
+	maxResults = 256
+	// Maximum bytes of a request with several results. It stays well below the 1 MiB that nginx accepts by default.
+	maxResultBytes = 256 << 10
 )
 
 // resultSender sends the results of one attachment's deliveries. Results that are ready share a request.
@@ -19,8 +21,9 @@ type resultSender struct {
 	// The goroutines that send. The last one ends when all results are sent, or the attachment has ended.
 	senders gate
 
-	mu       sync.Mutex
-	queued   []*pb.DeliveryResult
+	mu     sync.Mutex
+	queued []*pb.DeliveryResult
+	// Number of goroutines in sendAll. Each has at most one request in flight.
 	inFlight int
 }
 
@@ -51,8 +54,9 @@ func (s *resultSender) take() (results []*pb.DeliveryResult) {
 		}
 		results = append(results, result)
 	}
-	clear(s.queued[:len(results)])
-	if s.queued = s.queued[len(results):]; len(results) == 0 {
+	clear(s.queued[:len(results)]) // the array must not keep the replies
+	s.queued = s.queued[len(results):]
+	if len(results) == 0 {
 		s.inFlight--
 	}
 	return results

@@ -12,83 +12,11 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Maximum time for which work delays the confirmation that its grant has ended.
+// Maximum time for which work delays the confirmation that its grant has ended. The next holder waits that long.
 const lostWorkTimeout = time.Second
 
 // Maximum time for which the work on gained keys waits for their observers. An observer may be waiting for that work.
 const observerTimeout = time.Second
-
-// attachedGrant is the leadership or a shard under one token.
-type attachedGrant struct {
-	set     *grantSet
-	subject grantSubject
-	held    Held
-	// Ends with the grant. Its cause is the reason.
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	// Closes when the observers have seen the loss of the subject's previous grant. Until then the process may have stale
-	// state, so the grant is not used.
-	usable <-chan struct{}
-	// Closes when the observers have seen the gain, or have had observerTimeout for it.
-	announced <-chan struct{}
-	// Number of handlers, tasks and notifications in progress. Guarded by set.mu.
-	users int
-	// The tasks that have begun under this grant, and not yet left it. Guarded by set.mu.
-	tasks []*heldTask
-	// For a lost grant with users: closes when the grant is no longer in use.
-	confirmed chan struct{}
-}
-
-// err returns nil while the grant is held. It compares the clock, so it is correct after a pause.
-func (g *attachedGrant) err() error {
-	if g.ctx.Err() == nil {
-		g.set.mu.Lock()
-		g.set.findLocked(g.subject)
-		g.set.mu.Unlock()
-	}
-	return context.Cause(g.ctx)
-}
-
-func (g *attachedGrant) context() context.Context { return claimContext{g.ctx, g.cancel, g} }
-
-// awaitObservers waits until handlers and tasks may begin under the grant. It returns false if ctx ends first.
-func (g *attachedGrant) awaitObservers(ctx context.Context) bool {
-	return await(ctx, g.usable) && await(ctx, g.announced)
-}
-
-// lose ends the grant before its time.
-func (g *attachedGrant) lose(reason string) {
-	if g.ctx.Err() != nil {
-		return
-	}
-	g.set.mu.Lock()
-	defer g.set.mu.Unlock()
-	if g.set.held[g.subject] == g {
-		g.set.table.lose(g.subject)
-		g.set.loseLocked([]grantSubject{g.subject}, lostGrantError(reason))
-	}
-}
-
-// addTask lists a task until the returned function is called.
-func (g *attachedGrant) addTask(task *heldTask) (remove func()) {
-	g.set.mu.Lock()
-	defer g.set.mu.Unlock()
-	g.tasks = append(g.tasks, task)
-	return func() {
-		g.set.mu.Lock()
-		defer g.set.mu.Unlock()
-		g.tasks = slices.DeleteFunc(g.tasks, func(each *heldTask) bool { return each == task })
-	}
-}
-
-// leave ends a use that grantSet.use has begun.
-func (g *attachedGrant) leave() {
-	g.set.mu.Lock()
-	defer g.set.mu.Unlock()
-	if g.users--; g.users == 0 {
-		g.set.confirmLocked(g)
-	}
-}
 
 // grantSet has the grants of an attached process, across its attachments. It follows its grantTable: it ends the work of
 // lost grants, notifies the observers, and lists the grants in use. It never calls the user's code under its lock.
@@ -103,9 +31,8 @@ type grantSet struct {
 	mu       sync.Mutex
 	settings *pb.AttachResponse
 	table    grantTable
-	// Whether the attachment has ended, or the process closes. It then gains nothing.
-	isDropped, isClosed bool
-	held                map[grantSubject]*attachedGrant
+	state    grantSetState
+	held     map[grantSubject]*attachedGrant
 	// Lost grants that still have users. No subject is both held and ending.
 	ending map[grantSubject]*attachedGrant
 	// For each shard: closes when the observers have seen its last loss.
@@ -116,6 +43,18 @@ type grantSet struct {
 	// Calls expireLocked, for work that only waits.
 	timer *time.Timer
 }
+
+// grantSetState says whether a grantSet gains the grants of a response.
+type grantSetState uint8
+
+const (
+	// The attachment runs.
+	grantsOpen grantSetState = iota
+	// The attachment has ended. The set gains nothing until the next one begins.
+	grantsDropped
+	// The process closes. The set never gains a grant again.
+	grantsClosed
+)
 
 type ownedObserver struct {
 	ctx    context.Context
@@ -133,7 +72,10 @@ func newGrantSet(onChange func(), onExpiry func([]grantSubject, time.Duration) s
 func (s *grantSet) begin(settings *pb.AttachResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.settings, s.table, s.isDropped = settings, grantTable{}, s.isClosed
+	s.settings, s.table = settings, grantTable{}
+	if s.state == grantsDropped {
+		s.state = grantsOpen
+	}
 }
 
 // attached returns the node's response to the last Attach, or nil.
@@ -150,12 +92,13 @@ func (s *grantSet) hasApplied(sequence uint64) bool {
 	return s.table.applied >= sequence
 }
 
+// apply loses and gains grants by the response to a renewal that was sent at sentAt.
 func (s *grantSet) apply(sequence uint64, sentAt time.Time, response *pb.RenewAttachmentResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expireLocked()
 	lost, gained := s.table.apply(sequence, sentAt, response)
-	if !s.isDropped {
+	if s.state == grantsOpen {
 		s.loseLocked(lost, lostGrantError("the node has withdrawn it"))
 		s.gainLocked(gained)
 		s.expireLocked()
@@ -178,7 +121,7 @@ func (s *grantSet) drop(reason *Error) {
 func (s *grantSet) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isClosed = true
+	s.state = grantsClosed
 	s.dropLocked(func(grantSubject) error { return closedError() })
 }
 
@@ -189,11 +132,13 @@ func (s *grantSet) inUse() (applied uint64, grants *pb.Grants, leaderKeepsFailin
 	defer s.mu.Unlock()
 	s.expireLocked()
 	grants = &pb.Grants{ShardTokens: make(map[uint32]string, len(s.held))}
-	for _, g := range slices.AppendSeq(slices.Collect(maps.Values(s.held)), maps.Values(s.ending)) {
-		if g.subject == leadership {
-			grants.LeaderToken = g.held.Token
-		} else {
-			grants.ShardTokens[uint32(g.subject)] = g.held.Token
+	for _, used := range []map[grantSubject]*attachedGrant{s.held, s.ending} {
+		for subject, g := range used {
+			if subject == leadership {
+				grants.LeaderToken = g.held.Token
+			} else {
+				grants.ShardTokens[uint32(subject)] = g.held.Token
+			}
 		}
 	}
 	if g := s.held[leadership]; g != nil {
@@ -269,6 +214,7 @@ func (s *grantSet) observe(ctx context.Context, notify func(OwnedChange)) {
 	}
 }
 
+// findLocked returns the held grant, or nil. It first loses a grant whose time is over.
 func (s *grantSet) findLocked(subject grantSubject) *attachedGrant {
 	if s.held[subject] != nil && s.table.isOver(subject) {
 		s.expireLocked()
@@ -281,7 +227,7 @@ func (s *grantSet) expireLocked() {
 	if s.timer != nil {
 		s.timer.Stop()
 	}
-	if s.isDropped {
+	if s.state != grantsOpen {
 		return
 	}
 	if expired := s.table.expire(); len(expired) > 0 {
@@ -301,8 +247,11 @@ func (s *grantSet) expireLocked() {
 	})
 }
 
+// dropLocked loses all grants, and stops the timer.
 func (s *grantSet) dropLocked(reason func(grantSubject) error) {
-	s.isDropped = true
+	if s.state == grantsOpen {
+		s.state = grantsDropped
+	}
 	s.loseLocked(slices.Collect(maps.Keys(s.held)), reason)
 	s.expireLocked()
 }
@@ -316,20 +265,24 @@ func (s *grantSet) gainLocked(subjects []grantSubject) {
 		if previous := s.ending[subject]; previous != nil {
 			s.confirmLocked(previous)
 		}
-		g := &attachedGrant{set: s, subject: subject, usable: closedChannel, announced: closedChannel}
-		g.held = Held{Name: s.settings.LeaderLock, Token: s.table.held[subject], grant: g}
-		if subject != leadership {
-			g.held.Name = s.settings.ShardLockPrefix + strconv.Itoa(int(subject))
-		}
-		if observed := s.lossObserved[subject]; observed != nil {
-			g.usable = observed
-		}
-		g.ctx, g.cancel = context.WithCancelCause(context.Background())
-		s.held[subject] = g
+		s.held[subject] = s.newGrantLocked(subject)
 	}
 	s.notifyGainLocked(subjects)
 	s.gained.fire()
 	s.onChange()
+}
+
+func (s *grantSet) newGrantLocked(subject grantSubject) *attachedGrant {
+	g := &attachedGrant{set: s, subject: subject, usable: closedChannel, announced: closedChannel}
+	g.held = Held{Name: s.settings.LeaderLock, Token: s.table.held[subject], grant: g}
+	if subject != leadership {
+		g.held.Name = s.settings.ShardLockPrefix + strconv.Itoa(int(subject))
+	}
+	if observed := s.lossObserved[subject]; observed != nil {
+		g.usable = observed
+	}
+	g.ctx, g.cancel = context.WithCancelCause(context.Background())
+	return g
 }
 
 // notifyGainLocked queues the calls of the observers. The handlers and tasks of the gained shards wait for them.
@@ -348,6 +301,8 @@ func (s *grantSet) notifyGainLocked(subjects []grantSubject) {
 	})
 }
 
+// loseLocked ends the contexts of held grants. A grant with work stays in use until that work has left it, or for
+// lostWorkTimeout.
 func (s *grantSet) loseLocked(subjects []grantSubject, reason func(grantSubject) error) {
 	if len(subjects) == 0 {
 		return
@@ -403,6 +358,7 @@ func (s *grantSet) confirmLocked(g *attachedGrant) {
 	}
 }
 
+// keysLocked returns the keys of the shards among the subjects.
 func (s *grantSet) keysLocked(subjects []grantSubject) KeySet {
 	keys := KeySet{shards: s.settings.GetShards(), subjects: map[grantSubject]bool{}}
 	for _, subject := range subjects {

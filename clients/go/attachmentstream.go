@@ -1,0 +1,69 @@
+package hedgerow
+
+import (
+	"context"
+
+	"connectrpc.com/connect"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// keepReading reads one stream after another. It begins after the first renewal, from which the node knows the roles.
+func (a *attachment) keepReading(ctx context.Context) {
+	if !await(ctx, a.renewed) {
+		return
+	}
+	failures := 0
+	for sequence := uint64(1); ctx.Err() == nil; sequence++ {
+		hasResponded, err := a.read(ctx, sequence)
+		if hasResponded {
+			failures = 0
+			a.process.reportGap()
+		}
+		if ctx.Err() == nil {
+			a.fail(reading, asError(err))
+		}
+		sleep(ctx, backoff(failures, initialBackoff, maxBackoff))
+		failures++
+	}
+}
+
+// read reads one stream to its end, which is always an error.
+func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bool, err error) {
+	n, isFirst := a.process, true
+	request := &pb.WatchAttachmentRequest{Attachment: a.settings.Attachment, Received: a.deliveries.received, Sequence: sequence}
+	return watch[pb.WatchAttachmentResponse]{
+		open: func(ctx context.Context, node api) (*connect.ServerStreamForClient[pb.WatchAttachmentResponse], error) {
+			return node.WatchAttachment(ctx, request)
+		},
+		receive: func(response *pb.WatchAttachmentResponse) error {
+			if len(response.Members) > 0 {
+				n.members.update(response.Members)
+			}
+			// Once the program runs, it may have missed broadcasts before each new stream.
+			if response.Gap || (isFirst && n.hasStarted()) {
+				n.reportGap()
+			}
+			if isFirst {
+				isFirst = false
+				a.streamOpened()
+			}
+			if response.RenewNow {
+				n.requestRenewal()
+			}
+			a.deliveries.accept(response.Deliveries)
+			a.deliveries.cancel(response.Canceled)
+			return nil
+		},
+	}.read(ctx, a.endpoint)
+}
+
+// streamOpened handles the first response of a stream. It ends an outage, and lets a waiting Attach return.
+func (a *attachment) streamOpened() {
+	n := a.process
+	a.hasStreamed.Store(true)
+	n.outages.succeed(attaching | reading | finishing)
+	if !isClosed(n.established) {
+		close(n.established)
+	}
+}

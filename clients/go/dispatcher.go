@@ -1,0 +1,218 @@
+package hedgerow
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Maximum bytes of a handler's error in its result. The sender gets the first 500 characters, of up to 4 bytes each.
+const maxHandlerError = 2000
+
+// dispatcher calls the handlers for the deliveries of one attachment, each in a goroutine. Each delivery gets one result.
+type dispatcher struct {
+	process    *AttachedNode
+	attachment *attachment
+	// Parent of a broadcast's context. Ends with the attachment, and when the process closes.
+	ctx context.Context
+	// Number of the last accepted delivery. Only the stream's reader changes it.
+	received uint64
+
+	mu sync.Mutex
+	// Ends the context of each delivery without a result.
+	cancels map[uint64]context.CancelCauseFunc
+}
+
+func newDispatcher(ctx context.Context, a *attachment) *dispatcher {
+	return &dispatcher{process: a.process, attachment: a, ctx: ctx, cancels: map[uint64]context.CancelCauseFunc{}}
+}
+
+// accept starts the deliveries of a response, except those that an earlier stream has brought.
+func (d *dispatcher) accept(deliveries []*pb.Delivery) {
+	for _, delivery := range deliveries {
+		if delivery.Number <= d.received {
+			continue
+		}
+		d.received = delivery.Number
+		if !d.start(delivery) {
+			d.attachment.results.add(refusal(delivery))
+		}
+	}
+}
+
+func (d *dispatcher) cancel(numbers []uint64) {
+	for _, number := range numbers {
+		d.mu.Lock()
+		cancel := d.cancels[number]
+		d.mu.Unlock()
+		if cancel != nil {
+			cancel(newError(ErrCanceled, context.Canceled, "the sender no longer waits"))
+		}
+	}
+}
+
+// start calls the delivery's handler in a goroutine. It returns false if the process refuses the delivery at once.
+func (d *dispatcher) start(delivery *pb.Delivery) bool {
+	h, ok := d.admit(delivery)
+	if !ok {
+		return false
+	}
+	parent := d.ctx
+	if h.grant != nil {
+		parent = h.grant.ctx
+	}
+	deadline := time.Now().Add(time.Duration(delivery.TimeoutMs) * time.Millisecond)
+	ctx, cancel := context.WithCancelCause(parent)
+	d.mu.Lock()
+	d.cancels[delivery.Number] = cancel
+	d.mu.Unlock()
+	go d.run(ctx, cancel, deadline, h)
+	return true
+}
+
+// admit takes all that a delivery holds until finish. It fails if the process has no such handler, is closing, or does not
+// hold the grant with the delivery's token. It runs on the stream's reader, so a key's turns have the stream's order.
+func (d *dispatcher) admit(delivery *pb.Delivery) (handling, bool) {
+	n := d.process
+	handler, subject := n.config.handlerFor(delivery)
+	if handler == nil || !n.enterHandler() {
+		return handling{}, false
+	}
+	h := handling{delivery: delivery, handler: handler}
+	if subject != nil {
+		if h.grant = n.grants.useToken(subject, delivery.Token); h.grant == nil {
+			n.leaveHandler()
+			return handling{}, false
+		}
+	}
+	if delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_KEY {
+		h.turn = n.turns.enqueue(delivery.Key)
+	}
+	return h, true
+}
+
+// enterHandler counts a handler as running, for both waits of Close. It returns false once the process closes.
+func (n *AttachedNode) enterHandler() bool {
+	if !n.handlers.enter() {
+		return false
+	}
+	if !n.work.enter() {
+		n.handlers.leave()
+		return false
+	}
+	return true
+}
+
+func (n *AttachedNode) leaveHandler() {
+	n.work.leave()
+	n.handlers.leave()
+}
+
+// run gives an admitted delivery its result, also if the handler ends the goroutine. cancel belongs to ctx.
+func (d *dispatcher) run(ctx context.Context, cancel context.CancelCauseFunc, deadline time.Time, h handling) {
+	ctx, stop := context.WithDeadline(ctx, deadline)
+	defer stop()
+	if h.grant != nil {
+		ctx = claimContext{ctx, cancel, h.grant}
+	}
+	callDetectingGoexit(d.process.logger, handlerNames[h.delivery.Kind],
+		func() { d.finish(h, d.handle(ctx, h)) },
+		func() { d.finish(h, failureResult(h.delivery.Number, errGoexit.Error())) })
+}
+
+// handling is an accepted delivery, with all that it holds until its result.
+type handling struct {
+	delivery *pb.Delivery
+	handler  Handler
+	// nil for a broadcast.
+	grant *attachedGrant
+	// Closes when the key's previous handlers have ended. nil without a key.
+	turn chan struct{}
+}
+
+// handle waits until the handler may begin, and calls it. It refuses a delivery whose grant or sender has gone by then.
+func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult {
+	delivery := h.delivery
+	message := Message{
+		Data: delivery.Data, Key: delivery.Key, Node: d.process, ID: delivery.Id, Attempt: int(delivery.Attempt),
+		From: delivery.From, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
+	}
+	if h.grant != nil {
+		hasTurn := h.turn == nil || await(ctx, h.turn)
+		if !hasTurn || !h.grant.awaitObservers(ctx) || hasEnded(ctx) {
+			return refusal(delivery)
+		}
+		message.Held = h.grant.held
+	}
+	if delivery.Callers != "" {
+		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
+	}
+	reply, err := h.handler(ctx, message)
+	err = usableError(err)
+	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
+		err = newError(ErrTooLarge, nil, "the reply has %d bytes: return at most %d", len(reply), limit)
+	}
+	if err != nil {
+		if !isInterruption(ctx, err) {
+			d.logFailure(delivery, err)
+		}
+		return failureResult(delivery.Number, err.Error())
+	}
+	return &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Reply{Reply: reply}}
+}
+
+var handlerNames = map[pb.DeliveryKind]string{
+	pb.DeliveryKind_DELIVERY_KIND_SEND:      "OnSend",
+	pb.DeliveryKind_DELIVERY_KIND_BROADCAST: "OnBroadcast",
+	pb.DeliveryKind_DELIVERY_KIND_KEY:       "OnKey",
+}
+
+func (d *dispatcher) logFailure(delivery *pb.Delivery, err error) {
+	logger := d.process.logger.With("handler", handlerNames[delivery.Kind])
+	if delivery.Key != "" {
+		logger = logger.With("key", delivery.Key)
+	}
+	logger.Warn("a handler has failed", "id", delivery.Id, "error", err)
+}
+
+// finish sends the result, and frees all that admit has taken.
+func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {
+	d.mu.Lock()
+	cancel := d.cancels[result.Number]
+	delete(d.cancels, result.Number)
+	d.mu.Unlock()
+	cancel(nil)
+	d.attachment.results.add(result)
+	if h.turn != nil {
+		d.process.turns.leave(h.delivery.Key, h.turn)
+	}
+	if h.grant != nil {
+		h.grant.leave()
+	}
+	d.process.leaveHandler()
+}
+
+// handlerFor returns nil for an unknown kind. A broadcast has no subject.
+func (config *AttachConfig) handlerFor(delivery *pb.Delivery) (Handler, subjectFunc) {
+	switch delivery.Kind {
+	case pb.DeliveryKind_DELIVERY_KIND_SEND:
+		return config.OnSend, theLeadership
+	case pb.DeliveryKind_DELIVERY_KIND_BROADCAST:
+		return config.OnBroadcast, nil
+	case pb.DeliveryKind_DELIVERY_KIND_KEY:
+		return config.OnKey, theShardOf(delivery.Key)
+	}
+	return nil, nil
+}
+
+func refusal(delivery *pb.Delivery) *pb.DeliveryResult {
+	return &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Refused{Refused: true}}
+}
+
+func failureResult(number uint64, text string) *pb.DeliveryResult {
+	text = strings.ToValidUTF8(text[:min(len(text), maxHandlerError)], "")
+	return &pb.DeliveryResult{Number: number, Result: &pb.DeliveryResult_Failure{Failure: text}}
+}

@@ -1,0 +1,154 @@
+package hedgerow
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// noSequence is the sequence of no request. Those of requests begin at 1.
+const noSequence uint64 = 0
+
+// renewer sends the renewals of one attachment, and applies their responses to the process's grants. A renewal is due
+// after the node's interval, and when the roles or the grants in use have changed. Only run's goroutine uses its fields,
+// except attachment and successes.
+type renewer struct {
+	attachment *attachment
+	successes  chan renewal
+	// Fires when the next renewal is due.
+	timer *time.Timer
+	// Time between two successful renewals, as the node has last asked for it.
+	interval time.Duration
+	// Sequence of the last request.
+	sequence uint64
+	// Sequence of the first request that has the process's present state. noSequence once it or a later one has succeeded.
+	awaited uint64
+	// The roles that were reported as unsupported.
+	unsupported map[*role]bool
+	// The failures of the process's tasks before this attachment.
+	earlierFailures *pb.TaskFailures
+}
+
+// renewal is a successful RenewAttachment.
+type renewal struct {
+	sequence uint64
+	sentAt   time.Time
+	response *pb.RenewAttachmentResponse
+}
+
+func newRenewer(a *attachment) *renewer {
+	return &renewer{
+		attachment: a, successes: make(chan renewal), interval: renewalInterval(a.settings.Lease.AsDuration()),
+		unsupported: map[*role]bool{}, earlierFailures: a.process.taskFailures.since(nil),
+	}
+}
+
+// run renews until the attachment ends.
+func (r *renewer) run() {
+	r.timer = time.NewTimer(0)
+	defer r.timer.Stop()
+	defer r.attachment.process.leader.Store(nil)
+	for {
+		select {
+		case <-r.attachment.ctx.Done():
+			return
+		case done := <-r.successes:
+			r.apply(done)
+		case <-r.changes():
+			r.renew()
+		case <-r.timer.C:
+			r.renew()
+		}
+	}
+}
+
+// changes returns the channel that asks for a renewal at once. While a response is awaited it returns nil, which never
+// delivers. So all changes of that time share the next request.
+func (r *renewer) changes() <-chan struct{} {
+	if r.awaited != noSequence {
+		return nil
+	}
+	return r.attachment.process.renewNow
+}
+
+// renew starts a request. Unless a success resets the timer, another follows beside it after a quarter of the interval.
+func (r *renewer) renew() {
+	r.sequence++
+	if hasChanged := poll(r.attachment.process.renewNow); hasChanged || r.awaited == noSequence {
+		r.awaited = r.sequence
+	}
+	a := r.attachment
+	r.checkRole(&a.process.leads, "OnSend or WhileLeader")
+	r.checkRole(&a.process.owns, "OnKey, WhileOwner or ObserveOwned")
+	request := r.newRequest()
+	a.process.blocks.watchFor(a.settings.Lease.AsDuration())
+	a.renewals.spawn(func() { r.send(request) })
+	r.timer.Reset(max(minRenewalInterval, r.interval/4))
+}
+
+// checkRole reports once that the process needs a role which this node cannot grant. That fails a waiting Attach.
+func (r *renewer) checkRole(needed *role, users string) {
+	if needed.users.Load() == 0 || r.unsupported[needed] {
+		return
+	}
+	failure := needed.unsupportedError(users, r.attachment.settings)
+	if failure == nil {
+		return
+	}
+	r.unsupported[needed] = true
+	if n := r.attachment.process; n.hasStarted() {
+		n.logger.Error("the node cannot give this process its work", "error", failure)
+	} else {
+		offer(n.refused, failure)
+	}
+}
+
+// newRequest returns a request with the process's present state.
+func (r *renewer) newRequest() *pb.RenewAttachmentRequest {
+	n, settings := r.attachment.process, r.attachment.settings
+	request := &pb.RenewAttachmentRequest{Attachment: settings.Attachment, Sequence: r.sequence, Roles: n.roles(settings)}
+	failures := n.taskFailures.since(r.earlierFailures)
+	request.Applied, request.InUse, failures.LeaderKeepsFailing = n.grants.inUse()
+	if proto.Size(failures) > 0 {
+		request.TaskFailures = failures
+	}
+	return request
+}
+
+// send makes one request, and passes its success to run. Its timeout is half the lease, so a silent node is reported
+// before the attachment expires.
+func (r *renewer) send(request *pb.RenewAttachmentRequest) {
+	a, sentAt := r.attachment, time.Now()
+	response, failure := callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)
+	switch {
+	case failure == nil:
+		select {
+		case r.successes <- renewal{request.Sequence, sentAt, response}:
+		case <-a.ctx.Done():
+		}
+	case failure.Code == ErrTimeout && a.process.grants.hasApplied(request.Sequence): // a later request has succeeded
+	default:
+		a.fail(renewing, failure)
+	}
+}
+
+// apply ignores a response that a later one has overtaken.
+func (r *renewer) apply(done renewal) {
+	a, n := r.attachment, r.attachment.process
+	if n.grants.hasApplied(done.sequence) {
+		return
+	}
+	n.leader.Store(&knownLeader{done.response.Leader, done.sentAt.Add(a.settings.Lease.AsDuration())})
+	n.grants.apply(done.sequence, done.sentAt, done.response)
+	n.outages.succeed(renewing)
+	if !isClosed(a.renewed) {
+		close(a.renewed)
+	}
+	r.interval = done.response.RenewAfter.AsDuration()
+	if done.sequence >= r.awaited {
+		r.awaited = noSequence
+		r.timer.Reset(max(minRenewalInterval, r.interval-time.Since(done.sentAt)))
+	}
+}

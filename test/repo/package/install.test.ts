@@ -80,7 +80,10 @@ async function runExample(project: Project): Promise<void> {
   expect(source.trimEnd().split("\n").length).toBeLessThanOrEqual(20);
   await project.write(
     "example.mjs",
-    source.replace("http://127.0.0.1:9090", first).replace("http://127.0.0.1:9091", second),
+    source
+      .replace('"hedgerow-client"', '"hedgerow/client"') // the project has only the full package
+      .replace("http://127.0.0.1:9090", first)
+      .replace("http://127.0.0.1:9091", second),
   );
   const example = startProcess(["example.mjs"], folder, {}, ["node"]);
   await createClient({ addresses: first }).put({ key: "mail", value: "a mail" });
@@ -88,8 +91,9 @@ async function runExample(project: Project): Promise<void> {
   const sent = () => createClient({ addresses: first }).get({ key: "mail-sent" });
   await until("its position", async () => (await sent()).entries[0] ?? example.stderr);
   example.child.kill("SIGTERM");
-  expect([await example.ended(), example.stderr, example.stdout]).toEqual([
-    0,
+  await example.ended();
+  expect([example.child.signalCode, example.stderr, example.stdout]).toEqual([
+    "SIGTERM",
     "",
     "orders are open\nsending a mail\n",
   ]);

@@ -1,5 +1,6 @@
 """Nodes that die or hang, and proxies that lose responses."""
 
+import asyncio
 import contextlib
 import http.server
 import itertools
@@ -99,7 +100,8 @@ def test_a_node_without_holds_is_not_asked_for_the_permit_of_an_owner() -> None:
 
 
 def test_each_write_passes_on_direct_write(node: Node) -> None:
-    with connect(node.url) as cluster, patch.object(Calls, "call", autospec=True, side_effect=Calls.call) as call:
+    spy = patch.object(Calls, "call_blocking", autospec=True, side_effect=Calls.call_blocking)
+    with connect(node.url) as cluster, spy as call:
         cluster.put("direct", "1", direct_write=True)
         cluster.put("direct", "2", ttl=600, direct_write=True)
         cluster.transaction(put={"direct": "3"}, direct_write=True)
@@ -107,6 +109,19 @@ def test_each_write_passes_on_direct_write(node: Node) -> None:
             cluster.delete("direct", purge=purge, direct_write=True)
             cluster.delete_prefix("direct", purge=purge, direct_write=True)
         assert [each.args[2].direct_write for each in call.call_args_list] == [True] * 7
+
+
+def test_each_async_write_passes_on_direct_write(node: Node) -> None:
+    async def main() -> None:
+        async with hedgerow.connect_async(node.url, timeout=LONG) as cluster:
+            await cluster.put("direct-async", "1", direct_write=True)
+            await cluster.transaction(put={"direct-async": "2"}, direct_write=True)
+            await cluster.delete("direct-async", direct_write=True)
+            await cluster.delete_prefix("direct-async", direct_write=True)
+
+    with patch.object(Calls, "call", autospec=True, side_effect=Calls.call) as call:
+        asyncio.run(main())
+    assert [each.args[2].direct_write for each in call.call_args_list] == [True] * 4
 
 
 def test_after_a_lost_grant_a_try_has_an_unknown_outcome_and_an_ephemeral_put_succeeds(node: Node) -> None:

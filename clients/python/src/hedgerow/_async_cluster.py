@@ -1,13 +1,10 @@
-"""The client for asyncio. The client for threads runs it on a thread of its own."""
+"""The client for asyncio. The client for threads runs its locks, watches and tasks on a thread of its own."""
 
 import asyncio
 import builtins
-import itertools
-import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
-from functools import cache
-from typing import Self, TypeVar
+from typing import Self
 from zoneinfo import ZoneInfo
 
 from protobuf.wkt import Duration
@@ -32,16 +29,15 @@ from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
 from ._close_on_signal import ClosingClient, add_client, remove_client
 from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
-from ._errors import HedgerowError
-from ._fork import check_process
-from ._from_wire import entry_of, run_of, schedule_of, written_of
+from ._errors import FencedError, HedgerowError
+from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._loop_thread import enter_loop
 from ._mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
 from ._mirror_callbacks import MirrorCallbacks
+from ._pages import async_pages, extend_history, history_request
 from ._retried_task import FailureCounts
 from ._schedule import Schedule, zone_name_of
-from ._service import Response, Service
+from ._service import Request, Response, Service
 from ._single_use import async_single_use
 from ._tasks import Background, BackgroundGroup
 from ._types import (
@@ -63,10 +59,7 @@ from ._types import (
 from ._updates import Update, Updates
 from ._watches import AsyncWatch, KeyWatch, PrefixWatch
 from ._while_locked import WhileLocked
-
-_Write = TypeVar("_Write", pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
-
-_write_numbers = itertools.count()
+from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
 _TASK_STOP_TIMEOUT = 1
 """Seconds that `close` waits for background work that holds no lock."""
@@ -110,8 +103,8 @@ class AsyncCluster:
     """A client of a cluster. Its locks, permits and ephemeral keys last until it closes, even if nodes stop.
 
     It checks the arguments, and passes each call to its part: `Calls` repeats requests, `Claims` acquires locks and
-    permits, and the groups run tasks, schedules and mirrors. Times are seconds or a timedelta. The examples of calls
-    that `Cluster` shares omit `await`.
+    permits, and the groups run tasks, schedules and mirrors. Times are seconds or a timedelta. `Cluster` lists the
+    errors of all calls.
     """
 
     def __init__(self, calls: Calls, on_ephemeral_lost: Callable[[], object] | None) -> None:
@@ -153,34 +146,13 @@ class AsyncCluster:
     ) -> Written:
         """Appends a version to a key. The database has committed it when `put` returns.
 
-        Example:
-            cluster.put("sessions/7", "open", ttl=1800, if_version="")
+        The options and errors are those of `Cluster.put`.
 
-        Args:
-            if_version: The version that the key must have, or "" for an absent key. Otherwise raises `conflict`.
-            ttl: Time after which the key is purged.
-            ephemeral: Purges the key when the lock in `fence` ends. Without a fence: when this client ends.
-            no_append: Replaces the value of the last such put, and keeps no history of it. The client does not repeat
-                such a put if its outcome is unknown.
-            fence: A lock that must still be held. Otherwise raises `fenced`.
-            id: Your own id for the write. A repeated write with the same id is written once.
-            direct_write: The called node writes, not the leader. Watchers may get the version 30 seconds later.
+        Example:
+            await cluster.put("sessions/7", "open", ttl=1800, if_version="")
         """
-        check_type(str, key=key, value=value, if_version="" if if_version is None else if_version)
-        check_type(bool, no_append=no_append)
-        if no_append and id is not None:
-            raise ValueError("a put with no_append has no id: remove one of them")
-        id = "" if no_append else _id_of(id)
-        if ttl is not None or ephemeral is not False:  # an older node would ignore them in a Put
-            transaction = pb.TransactRequest(
-                conditions=[] if if_version is None else [_condition_of(key, if_version)],
-                puts=[_key_put_of(key, Value(value, ttl=ttl, ephemeral=ephemeral))],
-                id=id,
-                no_append=no_append,
-            )
-            return await self._transact(transaction, fence, direct_write, timeout)
-        request = pb.PutRequest(key=key, value=value, if_version=if_version, id=id, no_append=no_append)
-        return written_of(await self._write(Service.put, request, fence, direct_write, timeout))
+        write = build_put(key, value, if_version, ttl, ephemeral, no_append, id)
+        return written_of(await self._write(write, fence, direct_write, timeout))
 
     async def update(
         self,
@@ -219,18 +191,15 @@ class AsyncCluster:
     ) -> Written:
         """Checks versions, puts keys and deletes keys, all or nothing.
 
+        The errors are those of `Cluster.transaction`.
+
         Example:
-            cluster.transaction(if_versions={"todo/7": entry.version}, put={"done/7": entry.value}, delete=["todo/7"])
+            await cluster.transaction(if_versions={"todo/7": entry.version}, put={"done/7": entry.value},
+            delete=["todo/7"])
         """
-        if_versions, put = ({} if if_versions is None else if_versions), ({} if put is None else put)
-        check_type(Mapping, if_versions=if_versions, put=put)
-        request = pb.TransactRequest(
-            conditions=[_condition_of(key, version) for key, version in if_versions.items()],
-            puts=[_key_put_of(key, value) for key, value in put.items()],
-            deletes=texts_of("delete", delete),
-            id=_id_of(id),
+        return written_of(
+            await self._write(build_transaction(if_versions, put, delete, id), fence, direct_write, timeout)
         )
-        return await self._transact(request, fence, direct_write, timeout)
 
     async def delete(
         self,
@@ -245,16 +214,12 @@ class AsyncCluster:
     ) -> Written:
         """Deletes a key. Deleting an absent key succeeds. `purge` also removes the history.
 
+        The errors are those of `Cluster.delete`.
+
         Example:
-            cluster.delete("sessions/7")
+            await cluster.delete("sessions/7")
         """
-        check_type(str, key=key, if_version="" if if_version is None else if_version)
-        check_type(bool, purge=purge)
-        if purge:
-            purging = pb.PurgeRequest(key=key, if_version=if_version, id=_id_of(id))
-            return written_of(await self._write(Service.purge, purging, fence, direct_write, timeout))
-        request = pb.DeleteRequest(key=key, if_version=if_version, id=_id_of(id))
-        return written_of(await self._write(Service.delete, request, fence, direct_write, timeout))
+        return written_of(await self._write(build_delete(key, if_version, purge, id), fence, direct_write, timeout))
 
     async def delete_prefix(
         self,
@@ -268,24 +233,18 @@ class AsyncCluster:
         """Deletes the keys with a prefix, in steps, and returns their number. After an error, call it again.
 
         Example:
-            cluster.delete_prefix("customers/7/", purge=True)
+            await cluster.delete_prefix("customers/7/", purge=True)
         """
-        check_text(prefix=prefix)
-        check_type(bool, purge=purge)
-        if purge:
-            return (
-                await self._write(Service.purge, pb.PurgeRequest(prefix=prefix), fence, direct_write, timeout)
-            ).count
-        return (await self._write(Service.delete, pb.DeleteRequest(prefix=prefix), fence, direct_write, timeout)).count
+        return (await self._write(build_delete_prefix(prefix, purge), fence, direct_write, timeout)).count
 
     async def get(self, key: str, *, timeout: Seconds | None = None) -> Entry | None:
         """Returns the newest version, or None if the key is absent or deleted.
 
         Example:
-            entry = cluster.get("greeting")
+            entry = await cluster.get("greeting")
         """
         check_type(str, key=key)
-        response = await self._calls.call(Service.get, pb.GetRequest(key=key), "read", timeout)
+        response = await self._read(Service.get, pb.GetRequest(key=key), timeout)
         return entry_of(response.entries[0]) if response.entries else None
 
     async def history(
@@ -294,52 +253,36 @@ class AsyncCluster:
         """Returns the versions of a key with its deletions, newest first. `timeout` applies to each page.
 
         Example:
-            last_ten = cluster.history("greeting", limit=10)
+            last_ten = await cluster.history("greeting", limit=10)
         """
-        check_type(str, key=key)
-        check_count(1, limit=1 if limit is None else limit)
-        request = pb.GetRequest(key=key, limit=limit or -1, page_token="")
         entries: builtins.list[Entry] = []
-        while True:
-            page = await self._calls.call(Service.get, request, "read", timeout)
-            if not page.has_field("next_page_token"):
-                entries.clear()  # an older node sends all versions at once
-            entries.extend(map(entry_of, page.entries))
-            if not page.next_page_token:
-                return entries
-            request.page_token = page.next_page_token
+        async for page in async_pages(
+            history_request(key, limit), lambda request: self._read(Service.get, request, timeout)
+        ):
+            extend_history(entries, page)
+        return entries
 
     async def list(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[Entry]:
         """Returns the keys with a prefix and their values, as of one moment. `timeout` applies to each page.
 
+        The errors are those of `Cluster.list`.
+
         Example:
-            flags = {entry.key: entry.value for entry in cluster.list("flags/")}
+            flags = {entry.key: entry.value for entry in await cluster.list("flags/")}
         """
         check_type(str, prefix=prefix)
-        request = pb.ListRequest(prefix=prefix)
-        entries: builtins.list[Entry] = []
-        while True:
-            page = await self._calls.call(Service.list, request, "read", timeout)
-            entries.extend(map(entry_of, page.entries))
-            if not page.next_page_token:
-                return entries
-            request.page_token = page.next_page_token
+        listed = async_pages(pb.ListRequest(prefix=prefix), lambda request: self._read(Service.list, request, timeout))
+        return [entry_of(each) async for page in listed for each in page.entries]
 
     async def keys(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[str]:
         """Returns the keys with a prefix. `timeout` applies to each page.
 
         Example:
-            sessions = cluster.keys("sessions/")
+            sessions = await cluster.keys("sessions/")
         """
         check_type(str, prefix=prefix)
-        request = pb.KeysRequest(prefix=prefix)
-        keys: builtins.list[str] = []
-        while True:
-            page = await self._calls.call(Service.keys, request, "read", timeout)
-            keys.extend(each.key for each in page.keys)
-            if not page.next_page_token:
-                return keys
-            request.page_token = page.next_page_token
+        listed = async_pages(pb.KeysRequest(prefix=prefix), lambda request: self._read(Service.keys, request, timeout))
+        return [each.key async for page in listed for each in page.keys]
 
     def watch(self, key: str, *, from_id: str | None = None, until: asyncio.Event | None = None) -> AsyncWatch[Entry]:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.
@@ -500,26 +443,28 @@ class AsyncCluster:
         """Returns the schedules of the cluster, sorted by name.
 
         Example:
-            due = {schedule.name: schedule.next for schedule in cluster.schedules()}
+            due = {schedule.name: schedule.next for schedule in await cluster.schedules()}
         """
-        response = await self._calls.call(Service.schedules, pb.SchedulesRequest(), "read", timeout)
+        response = await self._read(Service.schedules, pb.SchedulesRequest(), timeout)
         return [schedule_of(each) for each in response.schedules]
 
     async def runs(self, name: str, *, timeout: Seconds | None = None) -> builtins.list[RunInfo]:
         """Returns the last 100 runs of a schedule, newest first.
 
         Example:
-            outcome = cluster.runs("report")[0].outcome
+            outcome = (await cluster.runs("report"))[0].outcome
         """
         check_type(str, name=name)
-        response = await self._calls.call(Service.schedule_runs, pb.ScheduleRunsRequest(name=name), "read", timeout)
+        response = await self._read(Service.schedule_runs, pb.ScheduleRunsRequest(name=name), timeout)
         return [run_of(each) for each in response.runs]
 
     async def run_schedule(self, name: str, *, timeout: Seconds | None = None) -> RunInfo:
         """Runs a schedule's job now, in one process that declares it. Returns when the run has started.
 
+        The errors are those of `Cluster.run_schedule`.
+
         Example:
-            cluster.run_schedule("report")
+            await cluster.run_schedule("report")
         """
         check_type(str, name=name)
         response = await self._calls.call(
@@ -533,7 +478,7 @@ class AsyncCluster:
         """Skips a schedule's times in the whole cluster until `resume_schedule`. A running attempt continues.
 
         Example:
-            cluster.pause_schedule("report")
+            await cluster.pause_schedule("report")
         """
         check_type(str, name=name)
         request = pb.PauseScheduleRequest(name=name)
@@ -543,7 +488,7 @@ class AsyncCluster:
         """Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
 
         Example:
-            cluster.resume_schedule("report")
+            await cluster.resume_schedule("report")
         """
         check_type(str, name=name)
         request = pb.ResumeScheduleRequest(name=name)
@@ -553,7 +498,7 @@ class AsyncCluster:
         """Deletes a schedule that no process declares any more, with its history.
 
         Example:
-            cluster.delete_schedule("old-report")
+            await cluster.delete_schedule("old-report")
         """
         check_type(str, name=name)
         await self._calls.call(Service.delete_schedule, pb.DeleteScheduleRequest(name=name), "at_most_once", timeout)
@@ -561,16 +506,20 @@ class AsyncCluster:
     async def send(self, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
         """Sends a message to the leader's handler, at most once, and returns the reply.
 
+        The errors are those of `Cluster.send`.
+
         Example:
-            reply = cluster.send("hello")
+            reply = await cluster.send("hello")
         """
         return (await self._calls.call(Service.send, pb.SendRequest(data=bytes_of(data)), "at_most_once", timeout)).data
 
     async def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
         """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
 
+        The errors are those of `Cluster.send_to_owner`.
+
         Example:
-            reply = cluster.send_to_owner("customers/7", "hello")
+            reply = await cluster.send_to_owner("customers/7", "hello")
         """
         check_type(str, key=key)
         request = pb.SendToOwnerRequest(key=key, data=bytes_of(data))
@@ -590,7 +539,7 @@ class AsyncCluster:
         `skip_self` leaves out the node that the client calls.
 
         Example:
-            failed = [reply.node for reply in cluster.broadcast("reload") if reply.error]
+            failed = [reply.node for reply in await cluster.broadcast("reload") if reply.error]
         """
         check_type(bool, skip_self=skip_self)
         request = pb.BroadcastRequest(data=bytes_of(data), skip_self=skip_self)
@@ -604,16 +553,15 @@ class AsyncCluster:
         """Returns the members that the called node knows, sorted by address.
 
         Example:
-            addresses = [member.address for member in cluster.list_members()]
+            addresses = [member.address for member in await cluster.list_members()]
         """
-        response = await self._calls.call(Service.status, pb.StatusRequest(), "read", timeout)
-        return [Member(each.name, each.address, each.state) for each in response.members]
+        return members_of((await self._read(Service.status, pb.StatusRequest(), timeout)).members)
 
     async def wait_closed(self) -> None:
         """Waits until the client is closed, while its tasks and schedules run.
 
         Example:
-            cluster.wait_closed()
+            await cluster.wait_closed()
         """
         await self._calls.closed.wait()
 
@@ -672,64 +620,24 @@ class AsyncCluster:
         finally:
             await self._claims.release(claim)
 
-    async def _transact(
-        self, request: pb.TransactRequest, fence: Fence | None, direct_write: bool, timeout: Seconds | None
-    ) -> Written:
-        if fence is None and any(each.ephemeral for each in request.puts):
-            await enter_loop()
-            fence = await self._ephemeral_lock.fence(None if timeout is None else seconds_of("timeout", timeout))
-        return written_of(await self._write(Service.transact, request, fence, direct_write, timeout))
+    async def _read(
+        self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None
+    ) -> Response:
+        return await self._calls.call(method, request, "read", timeout)
 
     async def _write(
-        self,
-        method: Method[_Write, Awaitable[Response]],
-        request: _Write,
-        fence: Fence | None,
-        direct_write: bool,
-        timeout: Seconds | None,
+        self, write: Write[Response], fence: Fence | None, direct_write: bool, timeout: Seconds | None
     ) -> Response:
-        check_type(bool, direct_write=direct_write)
-        request.direct_write = direct_write
-        if fence is not None:
-            if not all(isinstance(getattr(fence, field, None), str) for field in ("name", "token")):
-                raise TypeError(f"fence is {type(fence).__name__}: pass the value of `with cluster.lock(...) as held`")
-            request.fence = pb.Fence(name=fence.name, token=fence.token)
+        if fence is None and write.has_ephemeral_key:
+            fence = await self._ephemeral_lock.fence(None if timeout is None else seconds_of("timeout", timeout))
+        write.set_options(fence, direct_write)
         try:
-            return await self._calls.call(method, request, "idempotent" if request.id else "at_most_once", timeout)
-        except HedgerowError as error:
-            if fence is not None and error.code == "fenced":
-                await enter_loop()
+            return await self._calls.call(write.method, write.request, write.idempotency, timeout)
+        except FencedError:
+            if fence is not None:
                 self._invalidate(fence)
             raise
 
     def _invalidate(self, fence: Fence) -> None:
         """Called when the database rejected a write with this fence."""
         self._claims.invalidate(fence)
-
-
-@cache
-def _id_prefix() -> str:
-    """One prefix for all writes. Reading random bytes releases the GIL, which is slow with many threads."""
-    return os.urandom(12).hex()
-
-
-def _id_of(id: str | None) -> str:
-    """All attempts of a write share its id, so the database inserts it once."""
-    if id is None:
-        check_process()  # a forked child would repeat its parent's ids
-        return f"{_id_prefix()}-{next(_write_numbers)}"
-    check_text(id=id)
-    return id
-
-
-def _condition_of(key: str, version: str) -> pb.KeyCondition:
-    check_type(str, key=key, version=version)
-    return pb.KeyCondition(key=key, version=version)
-
-
-def _key_put_of(key: str, given: str | Value) -> pb.KeyPut:
-    value = given if isinstance(given, Value) else Value(given)
-    check_type(str, key=key, value=value.value)
-    check_type(bool, ephemeral=value.ephemeral)
-    ttl = None if value.ttl is None else Duration.from_nanos(round(seconds_of("ttl", value.ttl, 1) * 1000) * 1_000_000)
-    return pb.KeyPut(key=key, value=value.value, ttl=ttl, ephemeral=value.ephemeral)

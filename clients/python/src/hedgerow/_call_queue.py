@@ -8,7 +8,6 @@ from contextlib import suppress
 from ._batch_request import BatchRequest
 from ._clock import now
 from ._errors import HedgerowError, closed_error
-from ._loop_thread import is_eager
 from ._queued_call import QueuedCall
 from ._service import Service
 from ._threads import SIGNAL_POLL
@@ -61,20 +60,35 @@ class CallQueue:
             self._lone_wait = request
 
     def end_request(self, request: object) -> None:
+        """Call it on the loop."""
         if self._in_flight.pop(request, None) is not None and self._queued:
-            self._flush_soon()
+            self._flush()
+
+    def end_blocking_request(self, request: object) -> None:
+        """The same on a program's thread."""
+        if self._in_flight.pop(request, None) is not None and self._queued:
+            self._request_flush()
 
     async def wait(self, call: QueuedCall) -> None:
         """Queues the call, and waits for its outcome. If it must go alone, call `end_request` after that."""
+        assert call.future is not None
+        try:
+            self._queued[call] = True
+            # An acquisition also queues behind one that waits at the node, while a request could leave.
+            if self._timer is None or (call.may_wait and self._busy_seconds() <= 0):
+                self._flush()
+            await call.future
+        except BaseException:
+            self._leave(call)
+            raise
+
+    def wait_blocking(self, call: QueuedCall) -> None:
+        """The same on a program's thread. If the call must go alone, call `end_blocking_request` after that."""
         try:
             self._queued[call] = True
             # Since `must_queue`, another thread may have ended a request, and have found the queue empty.
-            may_be_idle = call.future is None or call.may_wait
-            if self._timer is None or (may_be_idle and self._busy_seconds() <= 0):
-                self._flush_soon()
-            if call.future is not None:
-                await call.future
-                return
+            if self._timer is None or self._busy_seconds() <= 0:
+                self._request_flush()
             while not call.gate.acquire(timeout=SIGNAL_POLL):
                 if self._is_closed:
                     raise closed_error()
@@ -83,9 +97,7 @@ class CallQueue:
                         raise not_sent_error(self._service.address)
                     raise connection_error(self._service.address, TimeoutError())
         except BaseException:
-            if not self._queued.pop(call, False):
-                with suppress(RuntimeError):  # the loop has closed, and the request with it
-                    self._loop.call_soon_threadsafe(self._abandon, call)
+            self._leave(call)
             raise
 
     def fail_if_queued(self, call: QueuedCall, error: HedgerowError) -> None:
@@ -111,17 +123,23 @@ class CallQueue:
         late_at, time = list(self._in_flight.values()), now()
         return 0 if len(late_at) < _MAX_IN_FLIGHT or time < self._unsupported_until else late_at[-_MAX_IN_FLIGHT] - time
 
-    def _flush_soon(self) -> None:
-        if not is_eager():
-            self._flush()
-        elif not self._is_flush_requested:
-            try:
-                self._is_flush_requested = True
-                with suppress(RuntimeError):  # the loop has closed; the waiters notice `_is_closed`
-                    self._loop.call_soon_threadsafe(self._flush)
-            except BaseException:  # as from Ctrl-C
-                self._is_flush_requested = False
-                raise
+    def _leave(self, call: QueuedCall) -> None:
+        """Takes a call whose caller has gone out of the queue, or else out of its request."""
+        if not self._queued.pop(call, False):
+            with suppress(RuntimeError):  # the loop has closed, and the request with it
+                self._loop.call_soon_threadsafe(self._abandon, call)
+
+    def _request_flush(self) -> None:
+        """Lets the loop call `_flush`."""
+        if self._is_flush_requested:
+            return
+        try:
+            self._is_flush_requested = True
+            with suppress(RuntimeError):  # the loop has closed; the waiters notice `_is_closed`
+                self._loop.call_soon_threadsafe(self._flush)
+        except BaseException:  # as from Ctrl-C
+            self._is_flush_requested = False
+            raise
 
     def _flush(self) -> None:
         """Sends all queued calls, or sets the timer for that."""

@@ -1,17 +1,15 @@
-"""Retries and failover for calls and streams."""
+"""Repeats failed calls, and moves to the next address."""
 
 import asyncio
-import math
 import weakref
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import aclosing
-from typing import Any, Protocol, cast
+from collections.abc import Awaitable, Sequence
+from dataclasses import dataclass
+from typing import Any, Generic, Protocol, cast
 
 from protobuf.wkt import Timestamp
 
 from ._arguments import Seconds, seconds_of
 from ._block_meter import BlockMeter
-from ._claim import logger
 from ._clock import backoff, now
 from ._connection import Connection, Method
 from ._errors import (
@@ -26,7 +24,7 @@ from ._errors import (
 )
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._log_time import LogTime
-from ._loop_thread import enter_loop, is_eager
+from ._loop_thread import LoopThread
 from ._older import uncomparable_version_error
 from ._queued_call import grace_of
 from ._service import Request, Response, Service
@@ -39,24 +37,44 @@ _MIN_ATTEMPT = 1
 """Minimum seconds for an attempt that a retry can follow. A busy node may need that long."""
 _MIN_RETRY = 0.05
 """Minimum seconds for a retry. A shorter retry would time out, and skip a working node."""
+_MIN_RETRY_AFTER_PAUSE = 0.25
+"""Seconds. A retry gets at least as much time as the pause before it, up to this limit."""
 _DRAIN_TIMEOUT = 2
 """Seconds that `close` waits for calls in progress."""
-_MAX_EAGER_ATTEMPT = 1.75
+_MAX_BLOCKING_ATTEMPT = 1.75
 """Maximum timeout of an attempt on the caller's thread. Ctrl-C and `close` cannot interrupt it, and wait up to 2 s."""
 _MAX_WRITE_ATTEMPT = 15
 """Maximum seconds of a write's attempt, with several addresses. Later attempts must fit before its `valid_until`."""
 _MAX_EXPIRED_WRITES = 3
 """Maximum `expired` errors of one write. It gets a new `valid_until` only if all its attempts had no effect."""
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
-_MIN_REOPEN_DELAY = 0.05
-_MAX_UNAUTHENTICATED_REOPENS = 3
-"""Maximum consecutive reopens after `unauthenticated`. A node ends the streams of a token that was replaced, and
-each new stream reads the current token. An idle stream may be valid, and yet have no response."""
 _MAX_TIMEOUT = 24 * 86_400
 
 
 class StreamReader(Protocol):
     async def _close_stream(self) -> None: ...
+
+
+@dataclass(eq=False, slots=True)
+class _Call(Generic[Request, Response]):
+    """One call, across its attempts."""
+
+    method: Method[Request, Awaitable[Response]]
+    request: Request
+    idempotency: Idempotency
+    deadline: float
+    is_write: bool = False
+    needs_valid_until: bool = False
+    """True before a write's first attempt, and after `expired`. All other attempts keep the time of the first."""
+    pause: float | None = None
+    """Seconds before the next attempt. None if no failure precedes it."""
+    failures: int = 0
+    expirations: int = 0
+    had_unknown_outcome: bool = False
+
+    def set_valid_until(self, time: Timestamp | None) -> None:
+        cast(Any, self.request).valid_until = time
+        self.needs_valid_until = False
 
 
 class Calls:
@@ -68,10 +86,11 @@ class Calls:
         self.blocks = BlockMeter()
         self.watches = weakref.WeakSet[StreamReader]()
         """Open watches. `close` must end them, since a watch notices `closed` only during a read."""
-        self._connections = connections
-        self._current = 0
-        self._is_limit_logged = False
+        self.is_watch_limit_logged = False
         """Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning."""
+        self.connection = connections[0]
+        """The current address."""
+        self._connections = connections
         self._log_time = LogTime()
         self._in_progress: set[object] = set()
 
@@ -83,14 +102,36 @@ class Calls:
         timeout: Seconds | None = None,
     ) -> Response:
         """Repeats the call until its timeout, where that is safe."""
-        seconds = self.timeout_of(timeout)
-        if idempotency == "at_most_once":
-            await enter_loop()  # its only attempt may be long
-        self._in_progress.add(call := object())
+        return await self._complete(self._new_call(method, request, idempotency, timeout))
+
+    def call_blocking(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        idempotency: Idempotency,
+        timeout: Seconds | None,
+        loop_thread: LoopThread,
+    ) -> Response:
+        """The same for a program's thread, which makes the first attempt itself. That saves two thread switches.
+
+        The loop does all that may take long, since `close` and Ctrl-C can interrupt it there: retries, the only attempt
+        of a call that is never repeated, and the read of the log's time before a write.
+        """
+        call = self._new_call(method, request, idempotency, timeout)
+        if call.needs_valid_until and (valid_until := self._log_time.valid_until()):
+            call.set_valid_until(valid_until)
+        loop = loop_thread.loop_for_blocking()
+        if loop is None or idempotency == "at_most_once" or call.needs_valid_until:
+            return loop_thread.run(self._complete(call))
+        self._in_progress.add(call)
         try:
             self.closed.raise_if_set()
-            send = self._write if isinstance(request, _WRITES) else self._repeat
-            return await send(method, request, idempotency, now() + seconds)
+            try:
+                return self._accept(call, self._attempt_blocking(call, loop))
+            except HedgerowError as error:
+                if not self._plan_retry(call, error):
+                    raise
+            return loop_thread.run(self._complete(call))
         finally:
             self._in_progress.discard(call)
 
@@ -99,71 +140,23 @@ class Calls:
 
     async def attempt(self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float) -> Response:
         """Calls the current address once. Fails over to the next address after a transient error."""
-        index, sent_at = self._current, now()
-        if is_eager():
-            timeout = min(timeout, _MAX_EAGER_ATTEMPT)
-        elif not self.closed.is_aborted:
+        connection, sent_at = self.connection, now()
+        if not self.closed.is_aborted:
             self.blocks.watch(sent_at + timeout)
         try:
-            return await self._connections[index].call(method, request, timeout, self.closed)
+            return await connection.call(method, request, timeout, self.closed)
         except HedgerowError as error:
-            if is_transient(error):
-                self._fail_over(index)
-            address = self._connections[index].address
-            if unsupported := uncomparable_version_error(address, error, _conditions_of(request).values()):
-                raise unsupported from None
-            if error.code == "timeout":
-                problem, due_at = f"the call to {address} has timed out", sent_at + timeout + grace_of(timeout)
-                if blocked := self.blocks.timeout_error(sent_at, due_at, problem):
-                    raise blocked from None
+            self._handle_failure(connection, request, error, sent_at, timeout)
             raise
+
+    def fail_over(self, failed: Connection) -> None:
+        """Moves to the next address, unless another call has done so."""
+        if self.connection is failed:
+            self.connection = self._connections[(self._connections.index(failed) + 1) % len(self._connections)]
 
     def withdraw(self, wait_id: str) -> bool:
         """Whether the acquisition is in a queue or batch, where CancelWait cannot reach it. It is sent no further."""
         return any(connection.withdraw(wait_id) for connection in self._connections)
-
-    async def resume(
-        self,
-        method: Method[Request, AsyncIterator[Response]],
-        request: Callable[[], Request],
-        *,
-        is_established: bool,
-        responds_immediately: bool = False,
-        error_of: Callable[[Response], HedgerowError | None] = lambda _: None,
-    ) -> AsyncGenerator[Response | HedgerowError, None]:
-        """Yields a stream's responses, and its error when it breaks. The next stream then opens with a new request."""
-        give_up_at = math.inf if is_established else now() + self.timeout
-        failures, refusals = 0, 0
-        while True:
-            index, has_responded = self._current, False
-            first_timeout = (
-                self.attempt_timeout(self.timeout) if responds_immediately and give_up_at < math.inf else None
-            )
-            try:
-                async with aclosing(self._connections[index].stream(method, request(), first_timeout)) as responses:
-                    async for response in responses:
-                        give_up_at, failures, refusals = math.inf, 0, 0
-                        if not has_responded:
-                            has_responded, self._is_limit_logged = True, False
-                        yield response
-                        if failure := error_of(response):
-                            raise failure
-            except HedgerowError as error:
-                pause = self.retry_delay(error, failures)
-                if error.code == "overloaded":
-                    give_up_at = math.inf  # the address is right
-                    if not self._is_limit_logged:
-                        self._is_limit_logged = True
-                        logger.warning("%s has refused a watch: %s", self._connections[index].address, error)
-                if error.code == "unauthenticated" and refusals < _MAX_UNAUTHENTICATED_REOPENS:
-                    refusals += 1
-                elif not is_transient(error) or (pause > 0 and now() + pause >= give_up_at):
-                    raise
-                else:
-                    self._fail_over(index)
-                    failures += 1
-                yield error
-                await sleep(max(_MIN_REOPEN_DELAY, pause))
 
     def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
         """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
@@ -184,65 +177,108 @@ class Calls:
         for connection in self._connections:
             await connection.close()
 
-    async def _write(
-        self, method: Method[Request, Awaitable[Response]], request: Request, idempotency: Idempotency, deadline: float
-    ) -> Response:
-        """Sends a write with the same `valid_until` for all its attempts."""
-        rounds = 0
-        while True:
-            rounds += 1
-            cast(Any, request).valid_until = self._log_time.valid_until() or await self._fetch_valid_until(deadline)
-            try:
-                response = await self._repeat(method, request, idempotency, deadline)
-            except HedgerowError as error:
-                # After an attempt with an unknown outcome the error is `outcome_unknown`.
-                if error.code != "expired" or rounds == _MAX_EXPIRED_WRITES:
-                    raise
-                self._log_time.forget()
-            else:
-                self._log_time.update(cast(Any, response).timestamp)
-                return response
+    def _new_call(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        idempotency: Idempotency,
+        timeout: Seconds | None,
+    ) -> _Call[Request, Response]:
+        deadline, is_write = now() + self.timeout_of(timeout), isinstance(request, _WRITES)
+        return _Call(method, request, idempotency, deadline, is_write, needs_valid_until=is_write)
+
+    async def _complete(self, call: _Call[Request, Response]) -> Response:
+        """Makes the call's remaining attempts."""
+        self._in_progress.add(call)
+        try:
+            self.closed.raise_if_set()
+            while True:
+                if call.pause is not None:
+                    async with interrupted_by(self.closed):
+                        await sleep(call.pause)
+                if call.needs_valid_until:
+                    call.set_valid_until(self._log_time.valid_until() or await self._fetch_valid_until(call.deadline))
+                try:
+                    return self._accept(call, await self.attempt(call.method, call.request, self._next_timeout(call)))
+                except HedgerowError as error:
+                    if not self._plan_retry(call, error):
+                        raise
+        finally:
+            self._in_progress.discard(call)
+
+    def _attempt_blocking(self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop) -> Response:
+        connection, sent_at, timeout = self.connection, now(), min(self._next_timeout(call), _MAX_BLOCKING_ATTEMPT)
+        try:
+            return connection.call_blocking(call.method, call.request, timeout, loop)
+        except HedgerowError as error:
+            self._handle_failure(connection, call.request, error, sent_at, timeout)
+            raise
+
+    def _next_timeout(self, call: _Call[Any, Any]) -> float:
+        """Seconds for the call's next attempt."""
+        remaining = max(0.001, call.deadline - now())
+        if call.idempotency == "at_most_once":
+            return remaining
+        timeout = self.attempt_timeout(remaining)
+        return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
+
+    def _accept(self, call: _Call[Any, Response], response: Response) -> Response:
+        """The response of each write is a reading of the log's clock."""
+        if call.is_write:
+            self._log_time.update(cast(Any, response).timestamp)
+        return response
+
+    def _handle_failure(
+        self, connection: Connection, request: object, error: HedgerowError, sent_at: float, timeout: float
+    ) -> None:
+        """Fails over after an attempt's transient error. Raises another error if that names the cause better."""
+        if is_transient(error):
+            self.fail_over(connection)
+        if unsupported := uncomparable_version_error(connection.address, error, _conditions_of(request).values()):
+            raise unsupported from None
+        if error.code == "timeout":
+            problem, due_at = f"the call to {connection.address} has timed out", sent_at + timeout + grace_of(timeout)
+            if blocked := self.blocks.timeout_error(sent_at, due_at, problem):
+                raise blocked from None
+
+    def _plan_retry(self, call: _Call[Any, Any], error: HedgerowError) -> bool:
+        """Returns whether another attempt follows the error, and prepares the call for it.
+
+        Raises `outcome_unknown` in place of a refusal if an earlier attempt may still take effect.
+        """
+        if error.code == "expired" and call.is_write and not call.had_unknown_outcome:
+            return self._plan_new_valid_until(call)
+        pause = self.retry_delay(error, call.failures)
+        # An attempt with almost no time would only replace this error by a timeout.
+        has_time = now() + pause + max(_MIN_RETRY, min(pause, _MIN_RETRY_AFTER_PAUSE)) < call.deadline
+        if has_time and may_repeat(error, call.idempotency):
+            call.had_unknown_outcome |= call.idempotency == "idempotent" and is_outcome_unknown(error)
+            call.failures, call.pause = call.failures + 1, pause
+            return True
+        is_conclusive = is_outcome_unknown(error) or is_permanent_refusal(error, _conditions_of(call.request))
+        if call.had_unknown_outcome and not is_conclusive:
+            raise error_after_unknown_outcome(error) from error
+        return False
+
+    def _plan_new_valid_until(self, call: _Call[Any, Any]) -> bool:
+        """An expired write starts again with a new reading of the log's clock, which may have jumped."""
+        call.expirations += 1
+        if call.expirations == _MAX_EXPIRED_WRITES:
+            return False
+        self._log_time.forget()
+        call.needs_valid_until, call.failures, call.pause = True, 0, None
+        return True
 
     async def _fetch_valid_until(self, deadline: float) -> Timestamp | None:
         """Reads the log's time. Returns None if the node reports none, as older releases do."""
         try:
-            status = await self._repeat(Service.status, pb.StatusRequest(ask_log_time=True), "read", deadline)
+            status = await self._complete(_Call(Service.status, pb.StatusRequest(ask_log_time=True), "read", deadline))
             self._log_time.update(status.log_time)
         except HedgerowError as error:
             # A proxy may allow only writes. After a permanent error, the write reports its own.
             if is_transient(error):
                 raise
         return self._log_time.valid_until()
-
-    async def _repeat(
-        self, method: Method[Request, Awaitable[Response]], request: Request, idempotency: Idempotency, deadline: float
-    ) -> Response:
-        had_unknown_outcome, failures = False, 0
-        while True:
-            timeout = max(0.001, deadline - now())
-            if idempotency != "at_most_once":
-                timeout = self.attempt_timeout(timeout)
-                if len(self._connections) > 1 and isinstance(request, _WRITES):
-                    timeout = min(timeout, _MAX_WRITE_ATTEMPT)
-            try:
-                return await self.attempt(method, request, timeout)
-            except HedgerowError as error:
-                pause = self.retry_delay(error, failures)
-                # An attempt with almost no time would only replace this error by a timeout.
-                if not may_repeat(error, idempotency) or now() + pause + max(_MIN_RETRY, min(pause, 0.25)) >= deadline:
-                    is_conclusive = is_outcome_unknown(error) or is_permanent_refusal(error, _conditions_of(request))
-                    if had_unknown_outcome and not is_conclusive:
-                        raise error_after_unknown_outcome(error) from error
-                    raise
-                had_unknown_outcome |= idempotency == "idempotent" and is_outcome_unknown(error)
-            failures += 1
-            await enter_loop()
-            async with interrupted_by(self.closed):
-                await sleep(pause)
-
-    def _fail_over(self, index: int) -> None:
-        if self._current == index:
-            self._current = (index + 1) % len(self._connections)
 
 
 def _conditions_of(request: object) -> dict[str, str]:

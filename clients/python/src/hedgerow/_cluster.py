@@ -4,30 +4,49 @@ import asyncio
 import atexit
 import builtins
 import threading
-from collections.abc import Callable, Coroutine, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from functools import partial, wraps
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, cast
+from functools import partial
+from typing import Any, Generic, Self, TypeVar, cast
 from zoneinfo import ZoneInfo
 
-from ._arguments import Seconds, check_type
+from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
 from ._claims import DEFAULT_LEASE
 from ._close_on_signal import ClosingClient, add_client, remove_client
-from ._connection import File, Token
-from ._errors import HedgerowError
+from ._connection import File, Method, Token
+from ._errors import FencedError, HedgerowError
 from ._fork import is_forked
-from ._loop_thread import LoopThread, Result, call_in_thread, check_blocking
+from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._loop_thread import LoopThread, call_in_thread, check_blocking
 from ._mirror import Mirror
+from ._pages import extend_history, history_request, pages
+from ._service import Request, Response, Service
 from ._signal import Signal
 from ._single_use import single_use
 from ._tasks import Background
 from ._threads import Latch, keep_hub_running, work_starter
-from ._types import Batch, Entry, Fence, Held, MirrorChange, Permit, Run, Updated
+from ._types import (
+    Batch,
+    Entry,
+    Fence,
+    Held,
+    Member,
+    MirrorChange,
+    Permit,
+    Reply,
+    Run,
+    RunInfo,
+    ScheduleInfo,
+    Updated,
+    Value,
+    Written,
+)
 from ._updates import Update
 from ._watches import AsyncWatch, Item
+from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
-_Arguments = ParamSpec("_Arguments")
 _Argument = TypeVar("_Argument")
 
 
@@ -85,16 +104,6 @@ def connect(
     )
 
 
-def _blocking(
-    method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any, Result]],
-) -> Callable[Concatenate["Cluster", _Arguments], Result]:
-    def call(self: "Cluster", /, *args: _Arguments.args, **kwargs: _Arguments.kwargs) -> Result:
-        return self._loop.run_eagerly(method(self._async, *args, **kwargs))
-
-    wraps(method)(call)
-    return call
-
-
 def _for_threads(lost: asyncio.Event) -> threading.Event:
     return cast(Signal, lost).for_threads
 
@@ -131,12 +140,17 @@ class Watch(Generic[Item]):
 class Cluster:
     """A client of a cluster. Its locks, permits and ephemeral keys last until it closes, even if nodes stop.
 
-    An `AsyncCluster` on a `LoopThread` does the work, except for the first attempt of a read or write: the caller's
-    thread makes that. Each task and job gets a thread. Times are seconds or a timedelta.
+    Times are seconds or a timedelta. Each call raises `unavailable` if it reaches no node within its timeout, `timeout`
+    or `outcome_unknown` if it gets no response, and `stopped` once the client is closed. After the last three, a write
+    or message may have taken effect. A wrong token raises `unauthenticated` or `forbidden`.
+
+    The caller's thread makes the first attempt of a read or write. An `AsyncCluster` on a `LoopThread` does the rest,
+    such as renewals and watches. Each task and job gets a thread.
     """
 
     def __init__(self, cluster: AsyncCluster, close_on_signal: bool = False) -> None:
         self._async = cluster
+        self._calls = cluster._calls
         self._loop = LoopThread()
         self._closed = Latch()
         self._workers: builtins.list[int] = []
@@ -155,24 +169,37 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self._close()
 
-    put = _blocking(AsyncCluster.put)
-    transaction = _blocking(AsyncCluster.transaction)
-    delete = _blocking(AsyncCluster.delete)
-    delete_prefix = _blocking(AsyncCluster.delete_prefix)
-    get = _blocking(AsyncCluster.get)
-    history = _blocking(AsyncCluster.history)
-    list = _blocking(AsyncCluster.list)
-    keys = _blocking(AsyncCluster.keys)
-    schedules = _blocking(AsyncCluster.schedules)
-    runs = _blocking(AsyncCluster.runs)
-    run_schedule = _blocking(AsyncCluster.run_schedule)
-    pause_schedule = _blocking(AsyncCluster.pause_schedule)
-    resume_schedule = _blocking(AsyncCluster.resume_schedule)
-    delete_schedule = _blocking(AsyncCluster.delete_schedule)
-    send = _blocking(AsyncCluster.send)
-    send_to_owner = _blocking(AsyncCluster.send_to_owner)
-    broadcast = _blocking(AsyncCluster.broadcast)
-    list_members = _blocking(AsyncCluster.list_members)
+    def put(
+        self,
+        key: str,
+        value: str,
+        *,
+        if_version: str | None = None,
+        ttl: Seconds | None = None,
+        ephemeral: bool = False,
+        no_append: bool = False,
+        fence: Fence | None = None,
+        id: str | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Written:
+        """Appends a version to a key. The database has committed it when `put` returns.
+
+        Example:
+            cluster.put("sessions/7", "open", ttl=1800, if_version="")
+
+        Args:
+            if_version: The version that the key must have, or "" for an absent key. Otherwise raises `conflict`.
+            ttl: Time after which the key is purged.
+            ephemeral: Purges the key when the lock in `fence` ends. Without a fence: when this client ends.
+            no_append: Replaces the value of the last such put, and keeps no history of it. The client does not repeat
+                such a put if its outcome is unknown.
+            fence: A lock that must still be held. Otherwise raises `fenced`.
+            id: Your own id for the write. A repeated write with the same id is written once.
+            direct_write: The called node writes, not the leader. Watchers may get the version 30 seconds later.
+        """
+        write = build_put(key, value, if_version, ttl, ephemeral, no_append, id)
+        return written_of(self._write(write, fence, direct_write, timeout))
 
     def update(
         self,
@@ -205,9 +232,108 @@ class Cluster:
         update = Update(updates, key, ttl, ephemeral, fence, direct_write, timeout)
         with self._loop.enter(updates.turn(update)):
             while True:
-                self._loop.run_eagerly(update.read())
+                update.read_blocking(self.get)
                 if updated := self._loop.run(update.write(update.call(change))):
                     return updated
+
+    def transaction(
+        self,
+        *,
+        if_versions: Mapping[str, str] | None = None,
+        put: Mapping[str, str | Value] | None = None,
+        delete: Iterable[str] = (),
+        fence: Fence | None = None,
+        id: str | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Written:
+        """Checks versions, puts keys and deletes keys, all or nothing.
+
+        Raises `conflict` if a key has another version, and `fenced` as `put` does. Nothing was written then.
+
+        Example:
+            cluster.transaction(if_versions={"todo/7": entry.version}, put={"done/7": entry.value}, delete=["todo/7"])
+        """
+        return written_of(self._write(build_transaction(if_versions, put, delete, id), fence, direct_write, timeout))
+
+    def delete(
+        self,
+        key: str,
+        *,
+        if_version: str | None = None,
+        purge: bool = False,
+        fence: Fence | None = None,
+        id: str | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Written:
+        """Deletes a key. Deleting an absent key succeeds. `purge` also removes the history.
+
+        Raises `conflict` and `fenced` as `put` does.
+
+        Example:
+            cluster.delete("sessions/7")
+        """
+        return written_of(self._write(build_delete(key, if_version, purge, id), fence, direct_write, timeout))
+
+    def delete_prefix(
+        self,
+        prefix: str,
+        *,
+        purge: bool = False,
+        fence: Fence | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
+    ) -> int:
+        """Deletes the keys with a prefix, in steps, and returns their number. After an error, call it again.
+
+        Example:
+            cluster.delete_prefix("customers/7/", purge=True)
+        """
+        return self._write(build_delete_prefix(prefix, purge), fence, direct_write, timeout).count
+
+    def get(self, key: str, *, timeout: Seconds | None = None) -> Entry | None:
+        """Returns the newest version, or None if the key is absent or deleted.
+
+        Example:
+            entry = cluster.get("greeting")
+        """
+        check_type(str, key=key)
+        response = self._read(Service.get, pb.GetRequest(key=key), timeout)
+        return entry_of(response.entries[0]) if response.entries else None
+
+    def history(self, key: str, *, limit: int | None = None, timeout: Seconds | None = None) -> builtins.list[Entry]:
+        """Returns the versions of a key with its deletions, newest first. `timeout` applies to each page.
+
+        Example:
+            last_ten = cluster.history("greeting", limit=10)
+        """
+        entries: builtins.list[Entry] = []
+        for page in pages(history_request(key, limit), lambda request: self._read(Service.get, request, timeout)):
+            extend_history(entries, page)
+        return entries
+
+    def list(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[Entry]:
+        """Returns the keys with a prefix and their values, as of one moment. `timeout` applies to each page.
+
+        Raises `expired` if versions of that moment are deleted before the last page: call it again.
+
+        Example:
+            flags = {entry.key: entry.value for entry in cluster.list("flags/")}
+        """
+        check_type(str, prefix=prefix)
+        listed = pages(pb.ListRequest(prefix=prefix), lambda request: self._read(Service.list, request, timeout))
+        return [entry_of(each) for page in listed for each in page.entries]
+
+    def keys(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[str]:
+        """Returns the keys with a prefix. `timeout` applies to each page.
+
+        Example:
+            sessions = cluster.keys("sessions/")
+        """
+        check_type(str, prefix=prefix)
+        listed = pages(pb.KeysRequest(prefix=prefix), lambda request: self._read(Service.keys, request, timeout))
+        return [each.key for page in listed for each in page.keys]
 
     def watch(self, key: str, *, from_id: str | None = None, until: threading.Event | None = None) -> Watch[Entry]:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.
@@ -377,6 +503,110 @@ class Cluster:
             )
         )
 
+    def schedules(self, *, timeout: Seconds | None = None) -> builtins.list[ScheduleInfo]:
+        """Returns the schedules of the cluster, sorted by name.
+
+        Example:
+            due = {schedule.name: schedule.next for schedule in cluster.schedules()}
+        """
+        response = self._read(Service.schedules, pb.SchedulesRequest(), timeout)
+        return [schedule_of(each) for each in response.schedules]
+
+    def runs(self, name: str, *, timeout: Seconds | None = None) -> builtins.list[RunInfo]:
+        """Returns the last 100 runs of a schedule, newest first.
+
+        Example:
+            outcome = cluster.runs("report")[0].outcome
+        """
+        check_type(str, name=name)
+        response = self._read(Service.schedule_runs, pb.ScheduleRunsRequest(name=name), timeout)
+        return [run_of(each) for each in response.runs]
+
+    def run_schedule(self, name: str, *, timeout: Seconds | None = None) -> RunInfo:
+        """Runs a schedule's job now, in one process that declares it. Returns when the run has started.
+
+        Raises `not_found` for an unknown schedule, `no_handler` if no process declares it, and `taken` while it runs.
+
+        Example:
+            cluster.run_schedule("report")
+        """
+        return self._loop.run(self._async.run_schedule(name, timeout=timeout))
+
+    def pause_schedule(self, name: str, *, timeout: Seconds | None = None) -> ScheduleInfo:
+        """Skips a schedule's times in the whole cluster until `resume_schedule`. A running attempt continues.
+
+        Example:
+            cluster.pause_schedule("report")
+        """
+        return self._loop.run(self._async.pause_schedule(name, timeout=timeout))
+
+    def resume_schedule(self, name: str, *, timeout: Seconds | None = None) -> ScheduleInfo:
+        """Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+
+        Example:
+            cluster.resume_schedule("report")
+        """
+        return self._loop.run(self._async.resume_schedule(name, timeout=timeout))
+
+    def delete_schedule(self, name: str, *, timeout: Seconds | None = None) -> None:
+        """Deletes a schedule that no process declares any more, with its history.
+
+        Example:
+            cluster.delete_schedule("old-report")
+        """
+        self._loop.run(self._async.delete_schedule(name, timeout=timeout))
+
+    def send(self, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+        """Sends a message to the leader's handler, at most once, and returns the reply.
+
+        Raises `no_handler`, `handler_failed`, and `no_leader`. After `timeout` and `outcome_unknown` the handler may
+        have run.
+
+        Example:
+            reply = cluster.send("hello")
+        """
+        return self._loop.run(self._async.send(data, timeout=timeout))
+
+    def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+        """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
+
+        The errors are those of `send`, and `unavailable` while the key has no owner.
+
+        Example:
+            reply = cluster.send_to_owner("customers/7", "hello")
+        """
+        return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout))
+
+    def broadcast(
+        self,
+        data: bytes | str,
+        *,
+        only_send_to: Iterable[str] | None = None,
+        skip_self: bool = False,
+        timeout: Seconds | None = None,
+    ) -> builtins.list[Reply]:
+        """Sends a message to all members, or to those with the given addresses. Returns each one's reply or error.
+
+        A member that stops before the message reaches it has no reply.
+        `skip_self` leaves out the node that the client calls.
+
+        Example:
+            failed = [reply.node for reply in cluster.broadcast("reload") if reply.error]
+        """
+        if only_send_to is not None:  # a lazy iterable, such as a query, must run on the caller's thread
+            only_send_to = texts_of("only_send_to", only_send_to)
+        return self._loop.run(
+            self._async.broadcast(data, only_send_to=only_send_to, skip_self=skip_self, timeout=timeout)
+        )
+
+    def list_members(self, *, timeout: Seconds | None = None) -> builtins.list[Member]:
+        """Returns the members that the called node knows, sorted by address.
+
+        Example:
+            addresses = [member.address for member in cluster.list_members()]
+        """
+        return members_of(self._read(Service.status, pb.StatusRequest(), timeout).members)
+
     def wait_closed(self) -> None:
         """Waits until the client is closed, or for Ctrl-C. Tasks and schedules do not keep a process alive.
 
@@ -402,6 +632,24 @@ class Cluster:
             work_starter()(self._close)
         else:
             self._close()
+
+    def _read(
+        self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None
+    ) -> Response:
+        return self._calls.call_blocking(method, request, "read", timeout, self._loop)
+
+    def _write(
+        self, write: Write[Response], fence: Fence | None, direct_write: bool, timeout: Seconds | None
+    ) -> Response:
+        if fence is None and write.has_ephemeral_key:  # the loop holds the lock of the client's ephemeral keys
+            return self._loop.run(self._async._write(write, fence, direct_write, timeout))
+        write.set_options(fence, direct_write)
+        try:
+            return self._calls.call_blocking(write.method, write.request, write.idempotency, timeout, self._loop)
+        except FencedError:
+            if fence is not None:
+                self._loop.run_function(partial(self._async._invalidate, fence))
+            raise
 
     def _on_thread(
         self, name: str, function: Callable[[_Argument], object]

@@ -1,5 +1,6 @@
 """Single attempts at one address."""
 
+import asyncio
 import ipaddress
 import math
 import os
@@ -14,7 +15,6 @@ import pyqwest
 from ._arguments import check_type
 from ._errors import HedgerowError, message_of
 from ._fork import check_process
-from ._loop_thread import client_loop, is_eager
 from ._queued_call import grace_of
 from ._service import Request, Response, Service
 from ._shared_requests import SharedRequests
@@ -34,6 +34,9 @@ _STREAM_IDLE_TIMEOUT = 12
 
 class Method(Protocol[_Request_contra, _Result_co]):
     """A method of the generated client, such as `Service.put`."""
+
+    @property
+    def __name__(self) -> str: ...
 
     def __call__(
         self, service: Service, request: _Request_contra, /, *, headers: Mapping[str, str], timeout_ms: int | None
@@ -83,28 +86,36 @@ class Connection:
     async def call(
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float, closed: Signal
     ) -> Response:
+        """Makes one attempt on the running loop. `closed` interrupts it."""
         service, headers = self._open(), self.headers()
 
         async def send_alone(timeout: float) -> Response:
-            timed = {**headers, "connect-timeout-ms": str(math.ceil(timeout * 1000))}
-            timeout += grace_of(timeout)
-            if is_eager():
-                return await method(service, request, headers=timed, timeout_ms=math.ceil(timeout * 1000))
             try:
-                async with interrupted_by(closed, timeout):
-                    return await method(service, request, headers=timed, timeout_ms=None)
+                async with interrupted_by(closed, timeout + grace_of(timeout)):
+                    return await method(service, request, headers=_with_timeout(headers, timeout), timeout_ms=None)
             except TimeoutError as error:
                 raise connection_error(self.address, error) from None
 
-        if not self._shares_requests:
-            return await send_alone(timeout)
-        loop = client_loop()
-        if self._shared is None or (self._shared.loop is not loop and self._shared.loop.is_closed()):
-            self._shared = SharedRequests(service, loop)
-        if self._shared.loop is not loop:
-            return await send_alone(timeout)
-        response: Response = await self._shared.call(request, headers, timeout, send_alone)
-        return response
+        shared = self._shared_requests(service, asyncio.get_running_loop())
+        return await (send_alone(timeout) if shared is None else shared.call(request, headers, timeout, send_alone))
+
+    def call_blocking(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        loop: asyncio.AbstractEventLoop,
+    ) -> Response:
+        """Makes one attempt on the calling thread. If the attempt joins a batch, `loop` sends that."""
+        service, headers = self._open(), self.headers()
+        blocking_method: Callable[..., Response] = getattr(service.blocking, method.__name__)
+
+        def send_alone(timeout: float) -> Response:
+            timeout_ms = math.ceil((timeout + grace_of(timeout)) * 1000)
+            return blocking_method(request, headers=_with_timeout(headers, timeout), timeout_ms=timeout_ms)
+
+        shared = self._shared_requests(service, loop)
+        return send_alone(timeout) if shared is None else shared.call_blocking(request, headers, timeout, send_alone)
 
     def withdraw(self, wait_id: str) -> bool:
         return self._shared is not None and self._shared.withdraw(wait_id)
@@ -134,7 +145,7 @@ class Connection:
 
     async def close(self) -> None:
         self._shares_requests = False
-        if self._shared is not None and self._shared.loop is client_loop():
+        if self._shared is not None and self._shared.loop is asyncio.get_running_loop():
             await self._shared.close()
         if self._service is not None:
             await self._service.close()
@@ -145,6 +156,14 @@ class Connection:
         if self._service is None:
             self._service = Service(self.address, self._options)
         return self._service
+
+    def _shared_requests(self, service: Service, loop: asyncio.AbstractEventLoop) -> SharedRequests | None:
+        """Returns None if the call must go alone. The queues belong to one loop, until that loop is closed."""
+        if not self._shares_requests:
+            return None
+        if self._shared is None or (self._shared.loop is not loop and self._shared.loop.is_closed()):
+            self._shared = SharedRequests(service, loop)
+        return self._shared if self._shared.loop is loop else None
 
     def headers(self) -> Mapping[str, str]:
         headers = self._token_headers()
@@ -165,6 +184,10 @@ class Connection:
                     return await step
         except TimeoutError as error:
             raise connection_error(self.address, error) from None
+
+
+def _with_timeout(headers: Mapping[str, str], timeout: float) -> dict[str, str]:
+    return {**headers, "connect-timeout-ms": str(math.ceil(timeout * 1000))}
 
 
 def _pem_of(name: str, file: File | None, kind: str) -> bytes | None:

@@ -1,5 +1,6 @@
 """Converts the messages of the client API into results."""
 
+from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
 from protobuf.wkt import Timestamp
@@ -7,7 +8,7 @@ from protobuf.wkt import Timestamp
 from ._errors import HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._older import derived_version
-from ._types import Entry, Reply, RunInfo, ScheduleInfo, Written
+from ._types import Entry, Member, Reply, RunInfo, ScheduleInfo, Written
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 
@@ -32,6 +33,10 @@ def entry_of(entry: pb.Entry) -> Entry:
     time = time_of(entry.timestamp)
     version = entry.version or derived_version(entry.id, time)
     return Entry(entry.key, entry.value, entry.id, version, time, entry.deleted, ttl, entry.ephemeral)
+
+
+def members_of(members: Iterable[pb.MemberStatus]) -> list[Member]:
+    return [Member(each.name, each.address, each.state) for each in members]
 
 
 def reply_of(response: pb.BroadcastResponse) -> Reply:

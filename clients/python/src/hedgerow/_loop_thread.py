@@ -3,11 +3,10 @@
 import asyncio
 import concurrent.futures
 import inspect
-import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, ExitStack, contextmanager, suppress
 from queue import SimpleQueue
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from ._arguments import check_callable
 from ._errors import HedgerowError, closed_error, message_of
@@ -16,30 +15,6 @@ from ._program_exit import ends_program
 from ._threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
 
 Result = TypeVar("Result")
-
-
-class _ThreadState(threading.local):
-    loop: asyncio.AbstractEventLoop | None = None
-    """While the thread runs an eager coroutine: the loop of its client."""
-
-
-_thread = _ThreadState()
-
-
-def is_eager() -> bool:
-    """Whether the current coroutine runs in `LoopThread.run_eagerly`. It may then block, and must not use asyncio."""
-    return _thread.loop is not None
-
-
-def client_loop() -> asyncio.AbstractEventLoop:
-    """The loop on which the current coroutine runs, or would run after `enter_loop`."""
-    return _thread.loop or asyncio.get_running_loop()
-
-
-async def enter_loop() -> None:
-    """Moves an eager coroutine to the event loop."""
-    if is_eager():
-        await asyncio.sleep(0)
 
 
 class LoopThread:
@@ -80,19 +55,21 @@ class LoopThread:
                     future.cancel()
             raise
 
-    def run_eagerly(self, call: Coroutine[Any, Any, Result]) -> Result:
-        """Runs the call on this thread until it awaits `enter_loop`. A thread switch is costly."""
-        # An eager call would block all greenlets.
-        if self._loop is None or is_forked() or self._is_own_thread() or has_greenlets():
-            return self.run(call)
-        outer, _thread.loop = _thread.loop, self._loop  # a signal handler or token function may call a client
-        try:
-            call.send(None)
-        except StopIteration as ended:
-            return cast(Result, ended.value)
-        finally:
-            _thread.loop = outer
-        return self.run(call)
+    def run_function(self, function: Callable[[], Result]) -> Result:
+        """Calls a plain function on the loop, and waits for the result."""
+
+        async def call() -> Result:
+            return function()
+
+        return self.run(call())
+
+    def loop_for_blocking(self) -> asyncio.AbstractEventLoop | None:
+        """Returns the loop if the calling thread may block in a request of its own. Otherwise it must use `run`.
+
+        `run` starts the loop, and refuses forked children and the loop's own thread. Under gevent, a blocking request
+        would stop all greenlets.
+        """
+        return None if is_forked() or self._is_own_thread() or has_greenlets() else self._loop
 
     @contextmanager
     def enter(self, manager: AbstractAsyncContextManager[Result]) -> Iterator[Result]:

@@ -1,4 +1,4 @@
-"""The generated client, with a fast path for unary calls."""
+"""The generated clients. A unary call is a plain POST, which saves a third of its processor time."""
 
 from collections.abc import Mapping
 from contextlib import AbstractAsyncContextManager
@@ -9,8 +9,7 @@ from connectrpc.method import MethodInfo
 from connectrpc.request import Headers
 from protobuf import Message
 
-from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient
-from ._loop_thread import is_eager
+from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient, HedgerowServiceClientSync
 from ._wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error
 
 Request = TypeVar("Request")
@@ -24,14 +23,13 @@ _STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
 
 
 class Service(HedgerowServiceClient):
-    """A unary call is a plain POST, which saves a third of its processor time. In an eager coroutine it blocks."""
+    """The methods of one address, for the event loop."""
 
     def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
         self.address = address
+        self.blocking = BlockingService(address, transport_options)
         self._transport = pyqwest.HTTPTransport(**transport_options)
-        self._blocking_transport = pyqwest.SyncHTTPTransport(**transport_options)
         self._http = pyqwest.Client(self._transport)
-        self._blocking_http = pyqwest.SyncClient(self._blocking_transport)
         super().__init__(address, http_client=self._http, send_compression=None, accept_compression=())
 
     async def execute_unary(
@@ -43,19 +41,13 @@ class Service(HedgerowServiceClient):
         timeout_ms: int | None = None,
         use_get: bool = False,
     ) -> Response:
-        """`timeout_ms` limits only a call that blocks. The caller times other calls out by cancellation."""
-        url, headers = f"{self.address}/{method.service_name}/{method.name}", {**_UNARY_HEADERS, **(headers or {})}
-        content = encode(cast("Message[Any]", request))
+        """Ignores `timeout_ms`: the caller ends a late call by cancellation."""
+        url, content = f"{self.address}/{method.service_name}/{method.name}", encode(cast("Message[Any]", request))
         try:
-            if is_eager():
-                response = self._blocking_http.post(url, headers, content, timeout=timeout_ms and timeout_ms / 1000)
-            else:
-                response = await self._http.post(url, headers, content)
-            if response.status == 200 and response.headers.get("content-type") == _PROTO:
-                return cast(Response, cast("type[Message[Any]]", method.output).from_binary(response.content))
+            response = await self._http.post(url, {**_UNARY_HEADERS, **(headers or {})}, content)
         except Exception as error:
             raise connection_error(self.address, error) from None
-        raise response_error(self.address, response)
+        return _decode(self.address, method.output, response)
 
     def post_stream(
         self, method: str, headers: Mapping[str, str], content: bytes
@@ -65,8 +57,38 @@ class Service(HedgerowServiceClient):
         return self._http.stream("POST", url, {**_STREAM_HEADERS, **headers}, content)
 
     async def close(self) -> None:
-        self._blocking_transport.close()
+        self.blocking.close()
         await self._transport.aclose()
+
+
+class BlockingService(HedgerowServiceClientSync):
+    """The same methods for a program's threads."""
+
+    def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
+        self.address = address
+        self._transport = pyqwest.SyncHTTPTransport(**transport_options)
+        self._http = pyqwest.SyncClient(self._transport)
+        super().__init__(address, http_client=self._http, send_compression=None, accept_compression=())
+
+    def execute_unary(
+        self,
+        *,
+        request: Request,
+        method: MethodInfo[Request, Response],
+        headers: Headers | Mapping[str, str] | None = None,
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> Response:
+        url, content = f"{self.address}/{method.service_name}/{method.name}", encode(cast("Message[Any]", request))
+        timeout = None if timeout_ms is None else timeout_ms / 1000
+        try:
+            response = self._http.post(url, {**_UNARY_HEADERS, **(headers or {})}, content, timeout=timeout)
+        except Exception as error:
+            raise connection_error(self.address, error) from None
+        return _decode(self.address, method.output, response)
+
+    def close(self) -> None:
+        self._transport.close()
 
 
 def encode(request: "Message[Any]") -> bytes:
@@ -74,3 +96,13 @@ def encode(request: "Message[Any]") -> bytes:
         return request.to_binary()
     except ENCODING_ERRORS as error:
         raise encoding_error(error) from None
+
+
+def _decode(address: str, kind: type[Response], response: pyqwest.FullResponse) -> Response:
+    """Returns the message of a unary call's response, or raises its error."""
+    if response.status != 200 or response.headers.get("content-type") != _PROTO:
+        raise response_error(address, response)
+    try:
+        return cast(Response, cast("type[Message[Any]]", kind).from_binary(response.content))
+    except Exception as error:
+        raise connection_error(address, error) from None

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 from opentelemetry import context, propagate
 from protobuf import Message
@@ -12,9 +12,8 @@ from ._call_queue import LATE_AFTER, CallQueue
 from ._clock import now
 from ._errors import HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._loop_thread import is_eager
 from ._queued_call import QueuedCall
-from ._service import Service, encode
+from ._service import Response, Service, encode
 from ._wire_errors import interrupted_error, not_sent_error
 
 _MAX_CALL_BYTES = 64 * 1024
@@ -58,11 +57,14 @@ class SharedRequests:
         """Acquisitions in a queue or batch, by wait id, until they are withdrawn."""
 
     async def call(
-        self, request: Any, headers: Mapping[str, str], timeout: float, send_alone: Callable[[float], Awaitable[Any]]
-    ) -> Any:
-        """Makes one attempt. `send_alone` sends the request as its own method, with a timeout."""
-        route = _ROUTES.get(type(request))
-        if route is None or (route.is_shareable is not None and not route.is_shareable(request)):
+        self,
+        request: Any,
+        headers: Mapping[str, str],
+        timeout: float,
+        send_alone: Callable[[float], Awaitable[Response]],
+    ) -> Response:
+        """Makes one attempt on the loop. `send_alone` sends the request as its own method, with a timeout."""
+        if (route := _route_of(request)) is None:
             return await send_alone(timeout)
         queue = self._queues[route.batch_method]
         is_acquisition = isinstance(request, _ACQUISITIONS)
@@ -75,28 +77,42 @@ class SharedRequests:
                 queue.end_request(send_alone)
 
         content, trace = encode(request), _trace_headers()
-        if len(content) > _MAX_CALL_BYTES or timeout <= LATE_AFTER or (trace and not _TRACE_HEADERS.issuperset(trace)):
+        if not _fits_batch(content, trace, timeout):
             return await send_alone(timeout)
-        future = None if is_eager() else self.loop.create_future()
-        call = QueuedCall(route.method, content, headers, trace, timeout, may_wait, future)
-        if is_acquisition:
-            await self._wait_for_acquisition(queue, call, request)
-        else:
-            await queue.wait(call)
-
-        if isinstance(call.outcome, bytes):
-            try:
-                return route.response.from_binary(call.outcome)
-            except Exception as error:
-                raise interrupted_error(self._address, error) from None
+        call = QueuedCall(route.method, content, headers, trace, timeout, may_wait, self.loop.create_future())
+        await (self._wait_for_acquisition(queue, call, request) if is_acquisition else queue.wait(call))
         if call.outcome is not None:
-            raise call.outcome.copy()
+            return cast(Response, self._response_of(route, call.outcome))
         try:
-            if (remaining := call.deadline - now()) <= 0:
-                raise not_sent_error(self._address)
-            return await send_alone(remaining)
+            return await send_alone(self._remaining_time(call))
         finally:
             queue.end_request(call)
+
+    def call_blocking(
+        self, request: Any, headers: Mapping[str, str], timeout: float, send_alone: Callable[[float], Response]
+    ) -> Response:
+        """Makes the same steps as `call` on a program's thread, for a read or write."""
+        if (route := _route_of(request)) is None:
+            return send_alone(timeout)
+        queue = self._queues[route.batch_method]
+        if not queue.must_queue(may_wait=False):
+            queue.begin_request(send_alone, may_wait=False)
+            try:
+                return send_alone(timeout)
+            finally:
+                queue.end_blocking_request(send_alone)
+
+        content, trace = encode(request), _trace_headers()
+        if not _fits_batch(content, trace, timeout):
+            return send_alone(timeout)
+        call = QueuedCall(route.method, content, headers, trace, timeout, may_wait=False, future=None)
+        queue.wait_blocking(call)
+        if call.outcome is not None:
+            return cast(Response, self._response_of(route, call.outcome))
+        try:
+            return send_alone(self._remaining_time(call))
+        finally:
+            queue.end_blocking_request(call)
 
     def withdraw(self, wait_id: str) -> bool:
         """Whether the acquisition is in a queue or batch. It is then sent no further, but returns a batch's grant."""
@@ -108,6 +124,20 @@ class SharedRequests:
     async def close(self) -> None:
         for queue in self._queues.values():
             await queue.close()
+
+    def _response_of(self, route: _Route, outcome: bytes | HedgerowError) -> Message[Any]:
+        if isinstance(outcome, HedgerowError):
+            raise outcome.copy()  # the calls of a failed batch share one error
+        try:
+            return route.response.from_binary(outcome)
+        except Exception as error:
+            raise interrupted_error(self._address, error) from None
+
+    def _remaining_time(self, call: QueuedCall) -> float:
+        """Seconds for a call that goes alone after its time in the queue. Raises `overloaded` if none are left."""
+        if (remaining := call.deadline - now()) <= 0:
+            raise not_sent_error(self._address)
+        return remaining
 
     async def _wait_for_acquisition(
         self, queue: CallQueue, call: QueuedCall, request: pb.AcquireLockRequest | pb.AcquireSemaphoreRequest
@@ -129,6 +159,17 @@ class SharedRequests:
             request.wait = Duration.from_seconds(max(0.001, request.wait.to_seconds() - elapsed))
         if request.waited is not None:
             request.waited = Duration.from_seconds(request.waited.to_seconds() + elapsed)
+
+
+def _route_of(request: object) -> _Route | None:
+    """Returns None for a request that no batch may carry."""
+    route = _ROUTES.get(type(request))
+    return route if route is not None and (route.is_shareable is None or route.is_shareable(request)) else None
+
+
+def _fits_batch(content: bytes, trace: Mapping[str, str], timeout: float) -> bool:
+    """A large call would delay the others, and a hurried one could end in the queue. A batch carries no baggage."""
+    return len(content) <= _MAX_CALL_BYTES and timeout > LATE_AFTER and (not trace or _TRACE_HEADERS.issuperset(trace))
 
 
 def _trace_headers() -> Mapping[str, str]:

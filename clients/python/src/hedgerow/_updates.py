@@ -107,6 +107,11 @@ class Update:
         self._read_at = now()
         self._entry = await self._updates.cluster.get(self.key, timeout=self.remaining())
 
+    def read_blocking(self, get: Callable[..., Entry | None]) -> None:
+        """The same with the `get` of the client for threads."""
+        self._read_at = now()
+        self._entry = get(self.key, timeout=self.remaining())
+
     def call(self, change: Callable[[str | None], object]) -> object:
         with self._changing():
             return change(self._value)

@@ -11,6 +11,7 @@ from ._errors import HedgerowError, is_transient
 from ._freshness import StreamFreshness
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._resumed_stream import ResumedStream
 from ._service import Service
 from ._signal import Signal, ThreadSignal, any_signal, interrupted_by, polling
 from ._types import Batch, Entry
@@ -115,10 +116,10 @@ class KeyWatch:
             return pb.WatchLogRequest(key=self._key, from_id=self._after, heartbeats=True)
 
         while True:
-            stream = self._calls.resume(Service.watch_log, request, is_established=self._is_established)
+            stream = ResumedStream(self._calls, Service.watch_log, request, is_established=self._is_established)
             try:
-                async with aclosing(stream):
-                    async for response in stream:
+                async with aclosing(stream.responses()) as responses:
+                    async for response in responses:
                         if isinstance(response, HedgerowError):
                             continue
                         self._is_established = True
@@ -180,15 +181,16 @@ class PrefixWatch:
     async def _follow(self) -> AsyncGenerator[Batch, None]:
         entries: list[Entry] = []
         breaks = 0
-        stream = self._calls.resume(
+        stream = ResumedStream(
+            self._calls,
             Service.watch_prefix,
             self._request,
             is_established=self._is_established,
             responds_immediately=not self._cursor,
             error_of=self._outage_error_of,
         )
-        async with aclosing(stream):
-            async for response in stream:
+        async with aclosing(stream.responses()) as responses:
+            async for response in responses:
                 if isinstance(response, HedgerowError):
                     entries, breaks = [], breaks + 1
                     if breaks == 1 or not self._reports(response):

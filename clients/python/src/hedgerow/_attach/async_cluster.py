@@ -11,6 +11,7 @@ from .._callbacks import is_async, with_blocking_warning
 from .._calls import Calls
 from .._connection import Connection, File, Token
 from .._fork import check_process, is_forked
+from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._service import Service
 from .._signal import Signal
@@ -98,11 +99,15 @@ def connection_to(
     return Connection(address, token, ca_file, cert_file, key_file, share_requests)
 
 
-class AsyncAttachedCluster(AsyncCluster):
-    """A client that leads, owns keys and handles messages in its node's place. It outlasts restarts of the node.
+def lookup_request(key: str, count: int, for_reading: bool) -> pb.LookUpSharderRequest:
+    check_type(str, key=key)
+    check_count(1, count=count)
+    check_type(bool, for_reading=for_reading)
+    return pb.LookUpSharderRequest(key=key, count=count, for_reading=for_reading)
 
-    The examples of calls that `AttachedCluster` shares omit `await`.
-    """
+
+class AsyncAttachedCluster(AsyncCluster):
+    """A client that leads, owns keys and handles messages in its node's place. It outlasts restarts of the node."""
 
     def __init__(
         self,
@@ -182,7 +187,7 @@ class AsyncAttachedCluster(AsyncCluster):
 
         Example:
             if owned := node.owned("document-1"):
-                node.put("document-1", "text", fence=owned)
+                await node.put("document-1", "text", fence=owned)
         """
         check_type(str, key=key)
         self._process.check_supports("owns", "owned")
@@ -272,12 +277,10 @@ class AsyncAttachedCluster(AsyncCluster):
         """Asks the node for the member that should own a key. Returns None if it knows none.
 
         Example:
-            owner = node.owner_of("document-1")
+            owner = await node.owner_of("document-1")
         """
         check_type(str, key=key)
-        address = (await self._calls.call(Service.owner, pb.OwnerRequest(key=key), "read", timeout)).owner
-        known = (member for member in self._process.members if member.address == address)
-        return next(known, Member(address, address, "participant")) if address else None
+        return self._member_at((await self._read(Service.owner, pb.OwnerRequest(key=key), timeout)).owner)
 
     async def lookup(
         self, key: str, count: int = 1, *, for_reading: bool = False, timeout: Seconds | None = None
@@ -287,14 +290,10 @@ class AsyncAttachedCluster(AsyncCluster):
         It needs no store, and gives no lock. `for_reading` includes terminating members. Raises `not_enough_nodes`.
 
         Example:
-            primary, backup = node.lookup("tenant-1", 2)
+            primary, backup = await node.lookup("tenant-1", 2)
         """
-        check_type(str, key=key)
-        check_count(1, count=count)
-        check_type(bool, for_reading=for_reading)
-        request = pb.LookUpSharderRequest(key=key, count=count, for_reading=for_reading)
-        response = await self._calls.call(Service.look_up_sharder, request, "read", timeout)
-        return [Member(each.name, each.address, each.state) for each in response.members]
+        response = await self._read(Service.look_up_sharder, lookup_request(key, count, for_reading), timeout)
+        return members_of(response.members)
 
     async def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
         """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
@@ -302,7 +301,7 @@ class AsyncAttachedCluster(AsyncCluster):
         If handlers wait for each other in a cycle, the call fails at its timeout with `conflict`, and names their keys.
 
         Example:
-            reply = node.send_to_owner("customers/7", "hello")
+            reply = await node.send_to_owner("customers/7", "hello")
         """
         check_type(str, key=key)
         request = pb.SendToOwnerRequest(key=key, data=bytes_of(data), callers=current_callers(self._facade) or None)
@@ -320,6 +319,11 @@ class AsyncAttachedCluster(AsyncCluster):
         if not self._calls.closed.is_set():
             await self.close()
             raise SystemExit
+
+    def _member_at(self, address: str) -> Member | None:
+        """Returns None for the empty address. The process may not know a new member yet. Any thread may call it."""
+        known = (member for member in self._process.members if member.address == address)
+        return next(known, Member(address, address, "participant")) if address else None
 
     def _invalidate(self, fence: Fence) -> None:
         super()._invalidate(fence)

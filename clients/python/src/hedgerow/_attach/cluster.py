@@ -10,15 +10,18 @@ from functools import partial
 from typing import Any
 
 from .._arguments import Seconds, check_callable, check_count, check_type
-from .._cluster import Cluster, _blocking, _for_threads
+from .._cluster import Cluster, _for_threads
 from .._connection import Connection, File, Token
 from .._fork import is_forked
+from .._from_wire import members_of
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._loop_thread import call_in_thread
+from .._service import Service
 from .._tasks import Background
 from .._threads import has_greenlets
 from .._timers import Timer
 from .._types import Member
-from .async_cluster import AsyncAttachedCluster, HandlerReply, attach_wait_of, connection_to, given
+from .async_cluster import AsyncAttachedCluster, HandlerReply, attach_wait_of, connection_to, given, lookup_request
 from .fences import refusing_none_fence
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
@@ -236,9 +239,37 @@ class AttachedCluster(Cluster):
     transaction = refusing_none_fence(Cluster.transaction)
     delete = refusing_none_fence(Cluster.delete)
     delete_prefix = refusing_none_fence(Cluster.delete_prefix)
-    owner_of = _blocking(AsyncAttachedCluster.owner_of)
-    lookup = _blocking(AsyncAttachedCluster.lookup)
-    send_to_owner = _blocking(AsyncAttachedCluster.send_to_owner)
+
+    def owner_of(self, key: str, *, timeout: Seconds | None = None) -> Member | None:
+        """Asks the node for the member that should own a key. Returns None if it knows none.
+
+        Example:
+            owner = node.owner_of("document-1")
+        """
+        check_type(str, key=key)
+        return self._async._member_at(self._read(Service.owner, pb.OwnerRequest(key=key), timeout).owner)
+
+    def lookup(
+        self, key: str, count: int = 1, *, for_reading: bool = False, timeout: Seconds | None = None
+    ) -> builtins.list[Member]:
+        """Asks the node's sharder for `count` distinct members for a key, in order of preference.
+
+        It needs no store, and gives no lock. `for_reading` includes terminating members. Raises `not_enough_nodes`.
+
+        Example:
+            primary, backup = node.lookup("tenant-1", 2)
+        """
+        return members_of(self._read(Service.look_up_sharder, lookup_request(key, count, for_reading), timeout).members)
+
+    def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+        """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
+
+        If handlers wait for each other in a cycle, the call fails at its timeout with `conflict`, and names their keys.
+
+        Example:
+            reply = node.send_to_owner("customers/7", "hello")
+        """
+        return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout))
 
     def wait_closed(self) -> None:
         """Waits until the client is closed, or for Ctrl-C. If the program has no handler for SIGTERM, that exits.

@@ -2,14 +2,20 @@ export type { CallOptions } from "@connectrpc/connect";
 export type {
   DeleteOptions,
   GetOptions,
+  KeyHistory,
   KeyPage,
+  KeyPrefix,
   KeysOptions,
+  Lifetime,
   ListOptions,
   ListPage,
   LogEntry,
   PageOptions,
+  PrefixDeleteOptions,
   PutOptions,
   PutResult,
+  ReadLimit,
+  StoredEntry,
   Transaction,
   TransactionOptions,
   UpdateOptions,
@@ -28,9 +34,10 @@ export type {
 } from "../api/handlers.ts";
 export { jsonOf, textOf } from "../portable/message-data.ts";
 export type { LeaderTerm } from "../api/leader.ts";
-export type { MemberInfo, MembersObserver, ObserveOptions } from "../api/members.ts";
+export type { MemberInfo, MembersObserver, ObserveOptions, PeerStateName } from "../api/members.ts";
 export type {
   KeyHandler,
+  KeyOwners,
   KeySet,
   ObserveOwnedOptions,
   OwnedChange,
@@ -40,6 +47,7 @@ export type {
 export type {
   BroadcastOptions,
   BroadcastReply,
+  Bytes,
   MessageContext,
   MessageHandler,
 } from "../api/messages.ts";
@@ -65,9 +73,11 @@ export type {
   Semaphore,
 } from "../api/locks.ts";
 export type { Cluster, ClusterClient } from "../api/cluster.ts";
-export { type Logger, silentLogger } from "../observe/logger.ts";
+export type { ShardView } from "../hashing/node.ts";
+export { type LogFields, type Logger, silentLogger } from "../observe/logger.ts";
 export type {
   RunInfo,
+  RunOutcome,
   ScheduledJob,
   ScheduledRun,
   ScheduleInfo,

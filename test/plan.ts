@@ -78,6 +78,7 @@ const SPANNER = [
 const ATTACH_STOPS = "test/interop/attach-stops.test.ts";
 const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
+const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder("process/measured", "expiring-keys", "steady-load", "transfer");
@@ -112,6 +113,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   ATTACH_STOPS,
   FAKE_TIMERS,
   FROZEN_NODE,
+  CLIENT_INSTALLERS,
   OLDEST_BUN,
   MEASURED,
   FAIL_OVER_TIMES,
@@ -274,6 +276,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       ...inFolder("repo/package", "connect", "attach", "close-on-signal"),
       FAKE_TIMERS,
       FROZEN_NODE,
+      CLIENT_INSTALLERS,
       "test/unit/client/slow/node-http.test.ts",
     ],
     lanes: 1,

@@ -36,6 +36,7 @@ test("the release has these files, each with its checksum", async () => {
     `hedgerow-${version}-linux-x64.tar.gz`,
     `hedgerow-${version}-py3-none-any.whl`,
     `hedgerow-${version}.tgz`,
+    `hedgerow-client-${version}.tgz`,
     `hedgerow_bin-${version}-py3-none-macosx_13_0_arm64.whl`,
     `hedgerow_bin-${version}-py3-none-manylinux_2_17_aarch64.manylinux2014_aarch64.whl`,
     `hedgerow_bin-${version}-py3-none-manylinux_2_17_x86_64.manylinux2014_x86_64.whl`,

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { LONG } from "../../kit/long.ts";
-import { type Outcome, pack, Project, TIMEOUT_MS } from "./package-kit.ts";
+import { type Outcome, pack, packClient, Project, TIMEOUT_MS } from "./package-kit.ts";
 import { releasedPrograms } from "./released-programs.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
@@ -20,6 +20,20 @@ export const ofTest: Promise<Cluster> = startNode().then((node) => node.client);
 const cluster: Cluster = connect("http://127.0.0.1:9090");
 export const token: Promise<string> = cluster.withLock("orders", (held) => held.token);
 `;
+/** Mixes the types of both packages, which each have a copy of the declarations. */
+const MIXED = `
+import type * as library from "hedgerow";
+import * as full from "hedgerow/client";
+import * as fullTesting from "hedgerow/testing";
+import * as small from "hedgerow-client";
+import * as smallTesting from "hedgerow-client/testing";
+export const asSmall: [typeof small, typeof smallTesting] = [full, fullTesting];
+export const asFull: [typeof full, typeof fullTesting] = [small, smallTesting];
+declare const node: library.Hedgerow;
+export const members: [small.ClusterMember, library.ClusterMember] = [node, await small.attach("")];
+export const error: library.HedgerowError = new small.HedgerowError("taken", "");
+export const codeOf = (thrown: unknown) => (thrown instanceof small.HedgerowError ? thrown.code : null);
+`;
 const WRONG = `
 import { Hedgerow } from "hedgerow";
 import { createClient } from "hedgerow/client";
@@ -30,7 +44,7 @@ await createClient({ addresses: "" }).get({ kee: "k" });
 const NEWEST = join(ROOT, "node_modules/.bin/tsc");
 const FORMER = { "5.4": "5.4.5", ...(LONG && { "5.8": "5.8.3", "6.0": "6.0.3" }) };
 const compilerOf = (version: string) => `node_modules/typescript-${version}/bin/tsc`;
-const BOTH = ["library.ts", "client.ts", "common.cts"];
+const BOTH = ["library.ts", "client.ts", "common.cts", "small.cts", "mixed.ts"];
 
 test(
   "strict programs pass the type check of old and new compilers, and so do the programs of each release",
@@ -39,14 +53,19 @@ test(
     const compilers = Object.entries(FORMER).map(
       ([version, exact]) => `typescript-${version}@npm:typescript@${exact}`,
     );
-    const file = await pack(project.folder);
+    const packages = [await pack(project.folder), await packClient(project.folder)];
     const add = [process.execPath, "add", "--prefer-offline", "--omit=optional"];
-    await project.run(...add, file, ...compilers);
+    await project.run(...add, ...packages, ...compilers);
     const page = await Bun.file(join(ROOT, "docs/reference/library.md")).text();
     const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
     await project.write("library.ts", example);
     await project.write("client.ts", CLIENT);
     await project.write("common.cts", COMMON_JS);
+    await project.write(
+      "small.cts",
+      COMMON_JS.replace("/client", "-client").replace("/testing", "-client/testing"),
+    );
+    await project.write("mixed.ts", MIXED);
     await project.write("wrong.ts", WRONG);
 
     let checks = 0;

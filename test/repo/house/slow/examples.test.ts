@@ -2,7 +2,9 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import ts from "@typescript/typescript6";
 
-const PACKAGE = join(import.meta.dir, "../../../../src/gen/package");
+/** The folders of the library's declarations, and of the client's. */
+const PACKAGE = join(import.meta.dir, "../../../../lib");
+const CLIENT_PACKAGE = join(import.meta.dir, "../../../../clients/node/lib");
 const OPTIONS: ts.CompilerOptions = {
   lib: ["lib.esnext.d.ts"],
   target: ts.ScriptTarget.ESNext,
@@ -17,13 +19,13 @@ const OPTIONS: ts.CompilerOptions = {
 const GLOBALS = `
 declare const node: import("hedgerow").Hedgerow;
 declare const cluster: import("hedgerow").Cluster;
-declare const connect: typeof import("hedgerow/client").connect;
-declare const attach: typeof import("hedgerow/client").attach;
-declare const attached: import("hedgerow/client").AttachedNode;
+declare const connect: typeof import("hedgerow-client").connect;
+declare const attach: typeof import("hedgerow-client").attach;
+declare const attached: import("hedgerow-client").AttachedNode;
 declare const store: import("hedgerow").SpillStore;
 declare const sharder: import("hedgerow").Sharder;
-declare const client: import("hedgerow/client").HedgerowClient;
-declare const createClient: typeof import("hedgerow/client").createClient;
+declare const client: import("hedgerow-client").HedgerowClient;
+declare const createClient: typeof import("hedgerow-client").createClient;
 declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
 declare const { maglev, multiprobe, rendezvous, ring, ringHash }: typeof import("hedgerow");
 `;
@@ -70,8 +72,9 @@ function callablesOf(module: string): Callable[] {
 function isOwnPublicMethod({ valueDeclaration: declaration }: ts.Symbol): boolean {
   if (declaration === undefined) return false;
   if (!ts.isMethodSignature(declaration) && !ts.isMethodDeclaration(declaration)) return false;
+  const { fileName } = declaration.getSourceFile();
   return (
-    declaration.getSourceFile().fileName.startsWith(PACKAGE) &&
+    (fileName.startsWith(PACKAGE) || fileName.startsWith(CLIENT_PACKAGE)) &&
     !ts.isComputedPropertyName(declaration.name) &&
     (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) === 0
   );
@@ -96,13 +99,14 @@ function problemsOf(callables: readonly Callable[]): string[] {
 }
 
 test("each function and method of the package has an example that passes the type check", () => {
-  const callables = callablesOf('export * from "hedgerow"; export * from "hedgerow/client";');
+  const callables = callablesOf('export * from "hedgerow"; export * from "hedgerow-client";');
   expect(callables.map(({ name }) => name)).toContainValues([
     "Hedgerow.start",
     "Hedgerow.put",
     "HeldLock.release",
     "SpillWriter.append",
     "createClient",
+    "ClusterClient.close",
     "HedgerowClient.spillWrite",
   ]);
   expect(problemsOf(callables)).toEqual([]);

@@ -1,4 +1,4 @@
-// The entry of `hedgerow/client` for Node and Bun. Only its `connect` and `attach` differ from those of index.ts.
+// The entry of `hedgerow-client` for Node and Bun. Only its `connect` and `attach` differ from those of index.ts.
 import { hostname } from "node:os";
 import { processZone } from "../runtime/process-zone.ts";
 import type { attach as attachByFetch } from "./attach.ts";

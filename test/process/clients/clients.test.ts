@@ -168,7 +168,7 @@ describe("docs/reference/protocol.md", () => {
     // The block "schema client".
     const program = (await example("TypeScript: the calls of the schema", "ts"))
       .replaceAll("http://127.0.0.1:9091", leader.url)
-      .replace(/"hedgerow[-/]client"/, client);
+      .replace('"hedgerow-client"', client);
     const seen = await output([process.execPath, "-e", program]);
     expect(seen).toStartWith("true hello\n");
     expect(seen).toContain(`${leader.address} participant`);

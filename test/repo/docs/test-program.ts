@@ -95,7 +95,7 @@ export class ProgramTest {
   /** Starts an attaching program for Node as a node of its own on Bun, with the changes that the guide lists. */
   async startAsLibrary(options: HedgerowOptions = {}): Promise<Process> {
     const source = this.block.source
-      .replace(/\{ attach(.*) \} from "hedgerow[-/]client"/, '{ Hedgerow$1 } from "hedgerow"')
+      .replace(/\{ attach(.*) \} from "hedgerow-client"/, '{ Hedgerow$1 } from "hedgerow"')
       .replace(/attach\(".*?", \{/, `Hedgerow.start({ ...${JSON.stringify(options)},`)
       .replace(/^.*(onGap|closeOnSignal).*\n/gm, "");
     const command = await this.#commandOf({ ...this.block, language: "ts" }, source);

@@ -52,6 +52,7 @@ test("dependencies have exact versions", () => {
   expect(looseVersions(manifest)).toEqual([]);
   const loose = { dependencies: { a: "^1.0.0", b: "1.0.0" }, devDependencies: { c: "latest" } };
   expect(looseVersions(loose)).toEqual(["a@^1.0.0", "c@latest"]);
+  expect(looseVersions({ devDependencies: { d: "link:./d", e: "link:e" } })).toEqual(["e@link:e"]);
 });
 
 test("the lock file has no download addresses", async () => {

@@ -38,10 +38,11 @@ interface Manifest {
   readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
-/** Dependencies that are not pinned to one version. */
+/** Dependencies that are neither pinned to one version, nor links to a folder of the repository. */
 export function looseVersions(manifest: Manifest): string[] {
   const { dependencies, optionalDependencies, devDependencies } = manifest;
   return Object.entries({ ...dependencies, ...optionalDependencies, ...devDependencies })
     .filter(([, version]) => !/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(version))
+    .filter(([, version]) => !version.startsWith("link:./"))
     .map(([name, version]) => `${name}@${version}`);
 }

@@ -80,10 +80,15 @@ function isOwnPublicMethod({ valueDeclaration: declaration }: ts.Symbol): boolea
   );
 }
 
+/** Matches a call of `Type.method` or of a function, also with type arguments. */
+function callPattern(name: string): RegExp {
+  return new RegExp(`${name.split(".").at(-1)}(<.*>)?\\(`);
+}
+
 /** A line for each callable without an example that calls it, and for each type error in an example. */
 function problemsOf(callables: readonly Callable[]): string[] {
   const missing = callables
-    .filter(({ name, examples }) => !examples.join().includes(`${name.split(".").at(-1)}(`))
+    .filter(({ name, examples }) => !callPattern(name).test(examples.join()))
     .map(({ name }) => `${name} has no example: add an @example that calls it, and generate again`);
   const examples = callables.flatMap(({ name, examples }) =>
     examples.map((text, i) => [`${name}-${i}.ts`, text] as const),

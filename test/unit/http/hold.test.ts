@@ -11,14 +11,14 @@ import { atEnd } from "../../kit/at-end.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import { fakeLock } from "../../kit/http/fake-lock.ts";
-import { fakeNode } from "../../kit/http/fake-node.ts";
+import { type FakeMethods, fakeNode } from "../../kit/http/fake-node.ts";
 import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 import type { Semaphores } from "../../../src/semaphore/semaphores.ts";
 import { loneApi, loneParts, loneHolds } from "../../kit/http/lone-api.ts";
 
 /** A client of a listener for this node. Its holds use the clock `time`. */
 function serving(
-  replaced: Partial<api.HedgerowNode>,
+  replaced: FakeMethods,
   time: Clock = systemClock(),
   claims = loneParts(time),
 ) {

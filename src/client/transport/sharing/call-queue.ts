@@ -4,17 +4,23 @@ import { SentBatch } from "./sent-batch.ts";
 import type { BatchMethod } from "./call-kinds.ts";
 import type { SharedAttempt } from "./shared-attempt.ts";
 
-/** Calls queue while this many requests are in flight. */
+/** Calls queue while this many requests are in flight. With two, the node works on one while the other travels. */
 const MAX_IN_FLIGHT = 2;
-/** Milliseconds after which a request no longer counts as in flight. */
+/**
+ * Milliseconds after which a request no longer counts as in flight. A usual read or commit takes less, so a later request
+ * probably waits for a lock or hangs. This is the longest time for which it holds back other calls.
+ */
 const LATE_MS = 20;
-/** Maximum bytes of a call's request that may queue. */
+/** Milliseconds after a batch in which its callers are expected to make their next calls. */
+const AFTER_BATCH_MS = 20;
+/** Maximum bytes of a call's request that may queue. A larger call gains little, and would delay its batch. */
 const MAX_CALL_BYTES = 64 * 1024;
+/** Limits of a batch. They bound the time for which a node decodes it, and stay below the body limits of proxies. */
 const MAX_BATCH_CALLS = 256;
 const MAX_BATCH_BYTES = 256 * 1024;
 /** Maximum bytes that a call adds to a batch, beside its request. */
 const CALL_OVERHEAD_BYTES = 40;
-/** Milliseconds without batches after the address has refused one. */
+/** Milliseconds without batches after the address has refused one. Then the node may have been updated. */
 const REFUSED_MS = 60_000;
 
 /** A request that counts as in flight. */
@@ -24,17 +30,27 @@ interface Flight {
   readonly mayWait: boolean;
 }
 
+/** What the queued calls wait for. */
+type QueueState =
+  /** No call is queued. */
+  | { readonly kind: "empty" }
+  /** The end of the event loop's turn, in which further calls are expected. */
+  | { readonly kind: "collecting" }
+  /** The end of a request in flight. The timer fires when that request is late. */
+  | { readonly kind: "blocked"; readonly timer: Timer };
+
+const EMPTY: QueueState = { kind: "empty" };
+const COLLECTING: QueueState = { kind: "collecting" };
+
 /** Sends the calls of one kind to one address. Calls that come while requests are in flight share the next request. */
 export class CallQueue {
+  #state = EMPTY;
   #queued: SharedAttempt[] = [];
   /** Oldest first. */
   #flights: Flight[] = [];
-  /** Runs while calls are queued, until the next request is late. */
-  #timer: Timer | null = null;
-  /** Until this time the queue leaves only at the end of the event loop's turn. */
-  #busyUntil = Number.NEGATIVE_INFINITY;
-  #awaitsTurn = false;
-  #refusedUntil = Number.NEGATIVE_INFINITY;
+  /** Times at which the last batch of several calls ended, and at which the address last refused a batch. */
+  #batchEndedAt = Number.NEGATIVE_INFINITY;
+  #refusedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly clock: Clock,
@@ -50,32 +66,34 @@ export class CallQueue {
   }
 
   get #isRefused(): boolean {
-    return this.clock.now() < this.#refusedUntil;
+    return this.clock.now() < this.#refusedAt + REFUSED_MS;
+  }
+
+  #enter(state: QueueState): void {
+    if (this.#state.kind === "blocked") this.#state.timer.cancel();
+    this.#state = state;
   }
 
   /** The callers that a batch has woken make their next calls in one turn. The first would leave without the others. */
   #sendSoon(): void {
-    if (this.#awaitsTurn) return;
-    if (this.clock.now() >= this.#busyUntil) {
+    if (this.#state.kind === "collecting") return;
+    if (this.clock.now() < this.#batchEndedAt + AFTER_BATCH_MS) {
+      this.#enter(COLLECTING);
+      afterTurn(() => this.#sendIfFree());
+    } else {
       this.#sendIfFree();
-      return;
     }
-    this.#awaitsTurn = true;
-    afterTurn(() => {
-      this.#awaitsTurn = false;
-      this.#sendIfFree();
-    });
   }
 
   #sendIfFree(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#enter(EMPTY);
     if (this.#queued.length === 0) return;
     const now = this.clock.now();
     this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
     const blocking = this.#flights.at(-MAX_IN_FLIGHT);
     if (blocking !== undefined) {
-      this.#timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+      const timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+      this.#enter({ kind: "blocked", timer });
       return;
     }
     const calls = this.#queued.filter((call) => call.confirmWanted());
@@ -92,14 +110,14 @@ export class CallQueue {
     const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
     const onEnd = () => {
-      if (calls.length > 1) this.#busyUntil = this.clock.now() + LATE_MS;
+      if (calls.length > 1) this.#batchEndedAt = this.clock.now();
       this.#flights = this.#flights.filter((each) => each !== flight);
       this.#sendSoon();
     };
     if (isAlone) return void first.sendAlone().then(onEnd);
     const { clock, method, shutdown } = this;
     const onRefused = () => {
-      this.#refusedUntil = clock.now() + REFUSED_MS;
+      this.#refusedAt = clock.now();
     };
     void new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
   }

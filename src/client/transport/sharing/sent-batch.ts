@@ -38,9 +38,8 @@ export class SentBatch {
   readonly #operation: Operation;
   /** HTTP status of the response; 0 before it arrives. */
   #status = 0;
-  /** Whether the response is a Connect stream. */
-  #isStream = false;
-  #hasResults = false;
+  /** What has arrived so far: nothing or a proxy's page, the head of a Connect stream, or results in that stream. */
+  #received: "no stream" | "stream" | "results" = "no stream";
 
   /** `calls`: minimum one, all for one address and token. */
   constructor(
@@ -80,10 +79,10 @@ export class SentBatch {
       create(method.input, { calls }),
       this.#operation.signal,
     );
-    this.#isStream = true;
+    this.#received = "stream";
     for await (const response of responses) {
       for (const result of (response as BatchReadsResponse).results) {
-        this.#hasResults = true;
+        this.#received = "results";
         this.#take(result.index)?.settle(result, header);
       }
     }
@@ -102,18 +101,13 @@ export class SentBatch {
   #fail(thrown: unknown): void {
     if (this.#open.size === 0) return;
     const error = failureOf(thrown);
-    // A node's own error has a detail. Before the first result it says whether any call has started.
-    const hasDetail = thrown instanceof ConnectError && thrown.details.length > 0;
-    const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefusal = hasDetail
-      ? HedgerowError.is(error, ...REFUSALS)
-      : thrown instanceof ConnectError && GATEWAY_REFUSALS.has(thrown.code);
-    const isRefused = this.#isStream
-      ? isRefusal && !this.#hasResults
-      : isRefusingStatus(this.#status);
+    const isRefused = this.#isRefusal(thrown, error);
+    // Before the first result a node's own error says whether any call has started.
+    const mayHaveStarted =
+      this.#status === 200 && (this.#received === "results" || !isFromNode(thrown));
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
     // A proxy that answers an unknown path with a web page would fail each later batch too.
-    const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
+    const isPage = this.#received === "no stream" && (this.#status === 200 || this.#status === 500);
     if (isRefused || isPage) this.options.onRefused();
     for (const [index, call] of this.#open) {
       if (isRefused) void call.sendAlone();
@@ -121,6 +115,19 @@ export class SentBatch {
       this.#take(index);
     }
   }
+
+  /** Whether the address has declined the batch as such, before any of its calls has started. */
+  #isRefusal(thrown: unknown, error: HedgerowError): boolean {
+    if (this.#received === "no stream") return isRefusingStatus(this.#status);
+    if (this.#received === "results") return false;
+    if (isFromNode(thrown)) return HedgerowError.is(error, ...REFUSALS);
+    return thrown instanceof ConnectError && GATEWAY_REFUSALS.has(thrown.code);
+  }
+}
+
+/** A node's own error has a detail, and that of a gateway or the transport has none. */
+function isFromNode(thrown: unknown): boolean {
+  return thrown instanceof ConnectError && thrown.details.length > 0;
 }
 
 /** Whether a proxy declines a request with this HTTP status. 408 and 499 report an interruption, and 429 a rate limit. */

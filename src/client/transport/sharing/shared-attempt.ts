@@ -34,15 +34,23 @@ export interface SharedAttemptOptions {
   readonly acquisition: BatchableAcquisition | undefined;
 }
 
+/** How an attempt travels. */
+type AttemptState =
+  /** No node has it: it is queued, or has come back from a batch. */
+  | { readonly kind: "unsent" }
+  /** `leave` tells the batch that the result has no reader any more. */
+  | { readonly kind: "in batch"; readonly leave: () => void }
+  /** In a request of its own. */
+  | { readonly kind: "alone"; readonly response: Promise<PlainResponse> };
+
+const UNSENT: AttemptState = { kind: "unsent" };
+
 /** One attempt of a unary call, which travels in a batch or as its own method. */
 export class SharedAttempt {
   readonly #response = Promise.withResolvers<PlainResponse>();
-  /** The response of the call's own request, once that is sent. */
-  #alone: Promise<PlainResponse> | null = null;
-  #isInBatch = false;
+  #state = UNSENT;
+  /** Whether the caller has stopped waiting for the response. */
   #hasEnded = false;
-  /** Called when the call's batch has no reader for its result any more. */
-  #onLeave: (() => void) | null = null;
 
   constructor(readonly options: SharedAttemptOptions) {}
 
@@ -52,9 +60,10 @@ export class SharedAttempt {
       return await this.options.attempt.race(this.#response.promise);
     } catch (error) {
       this.#hasEnded = true;
-      if (this.#alone !== null) return await this.#alone; // it ends with the attempt, and has the better error
-      if (!this.#isInBatch) throw new NotSent(this.#notSentError(error as HedgerowError));
-      if (!this.#isAbandonedAcquisition) this.#onLeave?.();
+      const state = this.#state;
+      if (state.kind === "alone") return await state.response; // it ends with the attempt, and has the better error
+      if (state.kind === "unsent") throw new NotSent(this.#notSentError(error as HedgerowError));
+      if (!this.#isAbandonedAcquisition) state.leave();
       throw error;
     }
   }
@@ -70,27 +79,30 @@ export class SharedAttempt {
 
   /** Sends the call as its own method. Resolves when that request has ended, and never rejects. */
   async sendAlone(): Promise<void> {
-    this.#isInBatch = false;
-    this.#onLeave = null;
+    this.#state = UNSENT;
     if (!this.confirmWanted()) return;
     const { connection, method, authorization, attempt } = this.options;
     const request = this.#requestNow();
-    this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
-    await this.#alone.then(this.#response.resolve, this.#response.reject);
+    const response = plainCall(
+      withAuthorization(connection, authorization),
+      method,
+      request,
+      attempt,
+    );
+    this.#state = { kind: "alone", response };
+    await response.then(this.#response.resolve, this.#response.reject);
   }
 
   /** Marks the call as sent. Returns its fields in the batch. */
-  joinBatch(onLeave: () => void) {
+  joinBatch(leave: () => void) {
     const { connection, method, request, attempt } = this.options;
-    this.#isInBatch = true;
-    this.#onLeave = onLeave;
+    this.#state = { kind: "in batch", leave };
     const timeoutMs = Math.max(1, Math.ceil(attempt.remainingMs() - (connection.graceMs ?? 0)));
     return { method: method.name, request, timeoutMs };
   }
 
   /** Ends the attempt with its result in a batch. `header`: that of the batch's response. */
   settle({ outcome }: BatchedResult, header: Headers): void {
-    this.#onLeave = null;
     if (outcome.case === "response") this.#respond(outcome.value, header);
     else if (outcome.case === "error") this.fail(errorOf(outcome.value));
     else if (outcome.case === "sendAlone" && outcome.value) void this.sendAlone();

@@ -71,7 +71,7 @@ async function* streamAcrossNodes<I extends DescMessage, O extends DescMessage>(
 
 /** Maximum streams in a row that open after `unauthenticated`. A quiet stream may be valid, and yet have no response. */
 const MAX_REOPENINGS = 3;
-/** Pause before each of these streams, in milliseconds. */
+/** Pause before each of these streams, in milliseconds. The program may be reading its new token. */
 const REFUSED_PAUSE_MS = 50;
 
 /**

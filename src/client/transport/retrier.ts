@@ -1,0 +1,179 @@
+import { create, isMessage, type Message } from "@bufbuild/protobuf";
+import { durationMs } from "@bufbuild/protobuf/wkt";
+import type { HedgerowError } from "../../errors.ts";
+import {
+  AcquireLockRequestSchema,
+  AcquireSemaphoreRequestSchema,
+  HedgerowService,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
+import { interruptedError } from "../../rpc/refusals.ts";
+import { type Operation, sleep } from "../../runtime/operation.ts";
+import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import type { CheckedClientOptions } from "../client-options.ts";
+import type { AttemptSender } from "./attempt-sender.ts";
+import { failureOf } from "./connection.ts";
+import type { NodeAddresses } from "./node-addresses.ts";
+import { attemptError } from "./older-releases.ts";
+import {
+  errorAfterUnknownOutcome,
+  type Idempotency,
+  isOutcomeUnknownToClient,
+  mayRepeat,
+} from "./retry-rules.ts";
+import { NotSent } from "./sharing/shared-attempt.ts";
+
+/** Pauses between attempts, in milliseconds: doubled from the first to the longest, so a new leader is found within a second. */
+const PAUSE = { first: 50, longest: 1_000 };
+/** Minimum milliseconds for an attempt that a retry can follow. With less, a busy node would count as hanging. */
+const MIN_ATTEMPT_MS = 1_000;
+/** Minimum milliseconds for a retry after a timeout. A shorter retry would time out too, and skip a working node. */
+const MIN_RETRY_MS = 50;
+/** Maximum retries of a call without a deadline. They take about 12 s, so a wrong address fails as with a timeout. */
+const RETRIES_WITHOUT_DEADLINE = 20;
+/** Milliseconds after which an open stream resets the count of retries, since its failure begins another outage. */
+const RECOVERED_MS = 5_000;
+/** Timeout for finding the leader among the nodes, in milliseconds. It is short, since that only saves a hop. */
+const LOCATE_TIMEOUT_MS = 1_000;
+
+/** How a call is repeated. */
+interface AttemptRules {
+  readonly idempotency: Idempotency;
+  /** Maximum retries. */
+  readonly retries: number;
+  /** The request of a unary call. */
+  readonly request?: Message;
+  /** Whether an attempt that the caller interrupts may still take effect. Default false. */
+  readonly hasEffect?: boolean;
+  /** Maximum milliseconds of an attempt, if the call can be retried at another address. Default: no limit. */
+  readonly maxAttemptMs?: number;
+}
+
+/** Repeats the attempts of a call at one address after another, as far as that is safe and the deadline allows. */
+export class Retrier {
+  constructor(
+    private readonly options: CheckedClientOptions,
+    private readonly runtime: Runtime,
+    private readonly addresses: NodeAddresses,
+    private readonly sender: AttemptSender,
+  ) {}
+
+  /** Calls `send` until an attempt succeeds. Throws the last attempt's error, or `outcome_unknown` in its place. */
+  async run<T>(
+    operation: Operation,
+    send: (url: string, timeoutMs: number) => Promise<T>,
+    { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity }: AttemptRules,
+  ): Promise<T> {
+    const { clock } = this.runtime;
+    let hadUnknownOutcome = false;
+    for (let attempt = 0; ; attempt++) {
+      const url = this.addresses.current;
+      const began = clock.now();
+      try {
+        const { ended } = operation;
+        if (ended !== null) throw new NotSent(ended);
+        const timeoutMs =
+          attempt < retries
+            ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs)
+            : operation.remainingMs();
+        return await send(url, timeoutMs);
+      } catch (thrown) {
+        const isSent = !(thrown instanceof NotSent);
+        const error = isSent
+          ? (operation.ended ?? attemptError(failureOf(thrown), request, url))
+          : thrown.reason;
+        const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
+        if (operation.deadline === Infinity && isRecovered) attempt = 0;
+        const pauseMs = this.#pauseMs(attempt, error);
+        const isOver = !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
+        if (isOver || !mayRepeat(error, idempotency)) {
+          // The node may hang, or is about to stop. So the next call starts with another node.
+          if (error.code === "timeout" || error.code === "stopped") this.addresses.leave(url);
+          if (hasEffect && isSent && operation.ended !== null)
+            throw interruptedError(operation.what, error);
+          throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
+        }
+        hadUnknownOutcome ||= idempotency === "same" && isOutcomeUnknownToClient(error);
+        this.options.onRetry(error);
+        await this.#switchNode(url, error, operation);
+        await sleep(clock, pauseMs, operation.signal).catch(() => {}); // the next attempt reports the end
+      }
+    }
+  }
+
+  /** Maximum retries of a call: the client's option, or else as many as its deadline allows. */
+  retriesOf({ deadline }: Operation, withoutDeadline = RETRIES_WITHOUT_DEADLINE): number {
+    return this.options.retries ?? (deadline === Infinity ? withoutDeadline : Infinity);
+  }
+
+  #hasTimeForRetry(operation: Operation, error: HedgerowError, pauseMs: number): boolean {
+    const { graceMs } = this.options;
+    const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - graceMs);
+    const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
+    return operation.ended === null && neededMs < remainingMs;
+  }
+
+  /**
+   * Timeout of one attempt: leaves time to call another node, if a retry is allowed. `waitMs`: how long the node may
+   * wait before it responds.
+   */
+  #attemptMs(
+    idempotency: Idempotency,
+    operation: Operation,
+    waitMs: number,
+    maxMs: number,
+  ): number {
+    const remainingMs = operation.remainingMs();
+    if (idempotency === "twice" || this.addresses.urls.length === 1) return remainingMs;
+    return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
+  }
+
+  /** The first retries go to other nodes at once. Pauses begin when all nodes have been tried. */
+  #pauseMs(attempt: number, { retryDelayMs = 0 }: HedgerowError): number {
+    const round = attempt - (this.addresses.urls.length - 1);
+    if (round < 0) return retryDelayMs;
+    return Math.max(
+      retryDelayMs,
+      backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest),
+    );
+  }
+
+  /** Moves to the leader that the error names, if the client has its URL, else to the next node. */
+  async #switchNode(url: string, { leader }: HedgerowError, operation: Operation): Promise<void> {
+    this.addresses.leave(url);
+    if (leader === undefined || leader.released || this.addresses.urls.length === 1) return;
+    const { byNode } = this.addresses;
+    if (!byNode.has(leader.address)) await this.#locate(operation);
+    const leaderUrl = byNode.get(leader.address);
+    if (leaderUrl !== undefined && leaderUrl !== url) this.addresses.prefer(leaderUrl);
+  }
+
+  /** Asks all nodes for their peer addresses. */
+  async #locate(operation: Operation): Promise<void> {
+    const timeoutMs = Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs());
+    const { status } = HedgerowService.method;
+    const request = create(status.input);
+    const requests = [...new Set(this.addresses.urls)].map(async (url) => {
+      const response = await this.sender.connectCall(
+        url,
+        status,
+        request,
+        timeoutMs,
+        {},
+        operation,
+      );
+      const { node, members } = response.message;
+      const address = members.find(({ name }) => name === node)?.address ?? node;
+      this.addresses.byNode.set(address, url);
+    });
+    await Promise.allSettled(requests); // a node that does not respond cannot be the wanted leader
+  }
+}
+
+/** Milliseconds that a request for a lock or permit lets the node wait. */
+function waitMsOf(request: unknown): number {
+  const isClaim =
+    isMessage(request, AcquireLockRequestSchema) ||
+    isMessage(request, AcquireSemaphoreRequestSchema);
+  return isClaim && request.wait !== undefined ? durationMs(request.wait) : 0;
+}

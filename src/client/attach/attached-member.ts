@@ -11,11 +11,10 @@ import { thrownFields } from "../../observe/thrown-fields.ts";
 import { MemberObservers } from "../../portable/member-observers.ts";
 import { OwnedObservers } from "../../portable/owned-observers.ts";
 import { onAbort } from "../../runtime/abort.ts";
-import { Operation, sleep } from "../../runtime/operation.ts";
+import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
-import { UnknownMethod } from "../transport/connection.ts";
-import { mayRepeat } from "../transport/retry-rules.ts";
+import { AttachLoop } from "./attach-loop.ts";
 import { ClientAttachment } from "./client-attachment.ts";
 import type { AttachmentCalls } from "./attachment-calls.ts";
 import { DeliveryRunner, type MemberHandlers } from "./delivery-runner.ts";
@@ -23,15 +22,10 @@ import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
 import { OfferedRoles, roleError, type RoleName } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
-import { REFUSAL_PAUSE_MS, retryPause } from "./retry-pause.ts";
 
-/** Default milliseconds that `start` waits for the node. */
-const WAIT_MS = 60_000;
-/** Timeout of one call of `Attach`, in milliseconds. */
-const ATTACH_MS = 5_000;
-/** Maximum milliseconds that `close` waits for handlers and tasks. */
+/** Maximum milliseconds that `close` waits for handlers and tasks. Docker kills a container after 10 s. */
 const CLOSE_WORK_MS = 5_000;
-/** Maximum milliseconds for which `close` waits for running handlers before it aborts their signals. */
+/** Maximum milliseconds that `close` waits for running handlers before it aborts them. So a planned stop fails no quick message. */
 const DRAIN_MS = 500;
 
 export interface AttachedMemberOptions {
@@ -45,8 +39,8 @@ export interface AttachedMemberOptions {
 
 /**
  * A process that leads, owns keys and handles messages in its node's place. It has one `ClientAttachment` at a time, and
- * replaces a lost one. Its tasks, observers and queues of keys outlast attachments. It needs only a runtime and
- * `AttachmentCalls`, so it also runs in a simulation.
+ * its `AttachLoop` replaces a lost one. Its tasks, observers and queues of keys outlast attachments. It needs only a
+ * runtime and `AttachmentCalls`, so it also runs in a simulation.
  */
 export class AttachedMember {
   readonly #roles: OfferedRoles;
@@ -55,34 +49,34 @@ export class AttachedMember {
   readonly #ownedObservers: OwnedObservers;
   readonly #memberObservers: MemberObservers<MemberInfo>;
   readonly #outages: OutageLog;
+  readonly #loop: AttachLoop;
   /** All running handlers and tasks. */
   readonly #work = new CallGate();
   readonly #utf8 = new TextEncoder();
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
-  /** Settles at the first stream's first response, or at a refusal before it. */
-  readonly #opened = Promise.withResolvers<void>();
   /** Resolves when the caller of `start` has continued. */
   readonly #ready = Promise.withResolvers<void>();
   /** The newest attachment, even if it is lost; null before the first. */
   #attachment: ClientAttachment | null = null;
   #members: readonly MemberInfo[] = [];
-  /** Whether the program has its result. From then on refusals are only logged, and each new stream follows a gap. */
-  #hasStarted = false;
   #isInBackground = false;
   /** The roles that `#checkRole` has logged as missing. */
   readonly #loggedRoles = new Set<RoleName>();
   /** Failures of tasks since the newest attachment began. */
   #taskFailures = noFailures();
-  #lastFailure: HedgerowError | null = null;
 
   constructor(private readonly options: AttachedMemberOptions) {
-    const { runtime, logger, handlers } = options;
+    const { runtime, logger, calls, handlers, process } = options;
     const shardOf = (key: string) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
     this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
-      ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
+      runtime,
+      logger,
+      shardOf,
+      work: this.#work,
+      shutdown: this.#closed.signal,
       held: (shard) => this.#held(shard),
       onFailure: (kind) => this.countTaskFailure(kind),
     });
@@ -93,27 +87,32 @@ export class AttachedMember {
       ({ state }) => state === "participant",
     );
     this.#outages = new OutageLog(logger);
+    this.#loop = new AttachLoop({
+      runtime,
+      logger,
+      outages: this.#outages,
+      calls,
+      process,
+      closing: this.#closing.signal,
+      serve: (node) => this.#serve(node),
+    });
   }
 
   /** Attaches, and resolves at the stream's first response. Call `close` even if this fails. */
   async start(wait: CallOptions = {}): Promise<void> {
-    const { clock } = this.options.runtime;
-    using waiting = new Operation(clock, "attach", wait, WAIT_MS, this.#closing.signal);
-    void this.#stayAttached();
-    try {
-      await waiting.race(this.#opened.promise);
-    } catch (error) {
-      throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
-    }
-    // Handlers use the variable that gets the result of `attach`.
-    void sleep(clock, 0).then(this.#ready.resolve);
+    await this.#loop.start(wait);
+    this.#allowHandlersSoon();
   }
 
   /** Like `start`, but does not wait. The process attaches whenever its node is ready. */
   startInBackground(): void {
     this.#isInBackground = true;
-    this.#hasStarted = true;
-    void this.#stayAttached();
+    this.#loop.startInBackground();
+    this.#allowHandlersSoon();
+  }
+
+  /** Waits a turn, since handlers may use the variable that gets the result of `attach`. */
+  #allowHandlersSoon(): void {
     void sleep(this.options.runtime.clock, 0).then(this.#ready.resolve);
   }
 
@@ -188,7 +187,7 @@ export class AttachedMember {
     this.#taskFailures[kind]++;
   }
 
-  /** Gives up all grants, waits for handlers and tasks, and detaches: rules 15 and 16 of "Attaching" in ../DESIGN.md. */
+  /** Gives up all grants, waits for handlers and tasks, and detaches. See "Detaching" in ../DESIGN.md. */
   async close(): Promise<void> {
     if (!this.#closing.signal.aborted) void this.#close(); // its listeners may call `close` again
     if (this.#closed.signal.aborted) return;
@@ -212,37 +211,20 @@ export class AttachedMember {
     this.#closed.abort(reason);
   }
 
-  async #stayAttached(): Promise<void> {
-    const { runtime, calls, process } = this.options;
-    const { signal } = this.#closing;
-    for (let failures = 0; !signal.aborted; failures++) {
-      const began = runtime.clock.now();
-      let isRefused = false;
-      try {
-        const node = await calls.attach({ process }, { timeoutMs: ATTACH_MS, signal });
-        if (!signal.aborted) await this.#serve(node);
-        if (runtime.clock.now() - began > ATTACH_MS) failures = 0;
-      } catch (error) {
-        isRefused = !isTemporary(HedgerowError.from(error));
-        this.#onFailure("attach", error);
-      }
-      this.#outages.awaitStream();
-      await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
-    }
-  }
-
   /** Resolves when the attachment has ended, and its grants are no longer in use. */
   async #serve(node: AttachResponse): Promise<void> {
-    const { runtime, calls, logger } = this.options;
+    const { runtime, calls } = this.options;
     const unsupported = this.#roles.unsupportedError(node);
     if (unsupported !== null) {
       const problem = this.node ? "the node has other flags now" : "the node lacks a flag";
-      if (this.#hasStarted) logger.error(problem, errorFields(unsupported));
-      else this.#opened.reject(unsupported);
+      this.#loop.onUnsupported(problem, unsupported);
     }
     this.#taskFailures = noFailures();
     const attachment = new ClientAttachment({
-      ...{ runtime, calls, node, ready: this.#ready.promise },
+      runtime,
+      calls,
+      node,
+      ready: this.#ready.promise,
       roles: () => this.#roles.offerTo(node),
       taskFailures: () => ({
         ...this.#taskFailures,
@@ -258,36 +240,16 @@ export class AttachedMember {
       onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
       onMembers: (members) => this.#setMembers(members),
       onStreamOpened: () => {
-        if (this.#hasStarted) this.#notifyGap();
-        this.#hasStarted = true;
-        this.#opened.resolve();
+        if (this.#loop.isProgramRunning) this.#notifyGap(); // it has run without a stream
+        this.#loop.onStreamOpened();
       },
       onGap: () => this.#notifyGap(),
       onSuccess: (method) => this.#outages.succeeded(method),
-      onFailure: (method, error) => this.#onFailure(method, error),
+      onFailure: (method, error) => this.#loop.onFailure(method, error),
     });
     this.#attachment = attachment;
     await new Promise<void>((resolve) => onAbort(attachment.signal, resolve));
     await attachment.grants.close();
-  }
-
-  #onFailure(method: keyof AttachmentCalls, thrown: unknown): void {
-    const error = namingTheFlag(HedgerowError.from(thrown));
-    this.#lastFailure = error;
-    if (this.#closing.signal.aborted) {
-      this.options.logger.debug("a call has failed while closing", {
-        method,
-        ...errorFields(error),
-      });
-    } else if (this.#hasStarted || isTemporary(error)) this.#outages.failed(method, error);
-    else this.#opened.reject(error);
-  }
-
-  #noNodeError(waitMs: number): HedgerowError {
-    const cause = this.#lastFailure ?? undefined;
-    const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
-    const fix = "start one with --attach, or correct the address";
-    return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 
   /**
@@ -337,15 +299,4 @@ export class AttachedMember {
 
 function noFailures(): Record<TaskKind, bigint> {
   return { leader: 0n, owner: 0n, lock: 0n };
-}
-
-function isTemporary(error: HedgerowError): boolean {
-  return mayRepeat(error, "none") || error.code === "claim_lost";
-}
-
-/** An older release knows neither the call nor its flag. */
-function namingTheFlag(error: HedgerowError): HedgerowError {
-  if (!(error.cause instanceof UnknownMethod)) return error;
-  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
-  return new HedgerowError("not_supported", message, { cause: error });
 }

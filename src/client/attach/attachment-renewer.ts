@@ -6,7 +6,7 @@ import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { type GrantTable, leaseMsOf } from "./grant-table.ts";
 
-/** Minimum milliseconds between two renewals without a change. */
+/** Minimum milliseconds between two renewals without a change. A response without `renew_after` must not cause a busy loop. */
 const MIN_RENEW_AFTER_MS = 10;
 
 export type RenewalRoles = Omit<ProcessRoles, "$typeName">;
@@ -24,7 +24,10 @@ export interface AttachmentRenewerOptions {
   readonly onRenewed: () => void;
 }
 
-/** Sends the renewals of an attachment until it ends: rule 4 of "Attaching" in ../DESIGN.md. */
+/**
+ * Sends the renewals of an attachment until it ends: when the node's `renew_after` is over, and after each change. While
+ * none succeeds, further ones leave beside the slow ones.
+ */
 export class AttachmentRenewer {
   /** Sequence of the newest request. */
   #sequence = 0n;

@@ -18,7 +18,7 @@ import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts"
 import { ResultSender } from "./result-sender.ts";
 import { retryPause } from "./retry-pause.ts";
 
-/** Milliseconds for the last results and `Detach` together. */
+/** Milliseconds for the last results and `Detach` together. If they fail, the node only waits for the granted time. */
 const DETACH_MS = 2_000;
 
 export interface ClientAttachmentOptions
@@ -62,15 +62,23 @@ export class ClientAttachment {
       options;
     const { clock } = runtime;
     const link: AttachmentLink = {
-      ...{ calls, id: node.attachment, leaseMs: leaseMsOf(node.lease), onSuccess },
+      calls,
+      id: node.attachment,
+      leaseMs: leaseMsOf(node.lease),
+      onSuccess,
       signal: this.#end.signal,
       onFailure: (method, error) => this.#fail(method, error),
     };
     const onUseChanged = () => this.renewer.renewSoon();
     const blocks = new BlockMeter(clock);
     const grants = new GrantTable({
-      ...{ clock, blocks, lockNames: node },
-      ...{ onGained, onLost, onExpired, onUseChanged },
+      clock,
+      blocks,
+      lockNames: node,
+      onGained,
+      onLost,
+      onExpired,
+      onUseChanged,
     });
     const onRenewed = () => {
       if (!this.#isWatching) void this.#watch();
@@ -138,7 +146,7 @@ export class ClientAttachment {
     return blockedMs >= quarterMs ? blockedMs : 0;
   }
 
-  /** Reads one stream after another: rules 13 and 14 of "Attaching" in ../DESIGN.md. */
+  /** Reads one stream after another. Each continues after the last received delivery, and its end is a gap in the broadcasts. */
   async #watch(): Promise<void> {
     const { runtime, ready, onMembers, onStreamOpened, onGap } = this.options;
     const { calls, id: attachment, leaseMs: idleMs, onSuccess } = this.#link;

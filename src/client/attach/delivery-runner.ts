@@ -57,7 +57,10 @@ const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
 
 const REFUSED: Outcome = { case: "refused", value: true };
 
-/** Runs the program's handlers, for all attachments of a process: rules 10 and 11 of "Attaching" in ../DESIGN.md. */
+/**
+ * Runs the program's handlers, for all attachments of a process. A key's handler begins only after the previous one has
+ * ended, and only while the process has the delivery's grant.
+ */
 export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
   readonly #running = new AsyncContext<HandlerRun>();

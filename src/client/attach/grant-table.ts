@@ -8,7 +8,7 @@ import { type BlockMeter, blockedText } from "../../portable/block-meter.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { ClientGrant, LEADERSHIP } from "./client-grant.ts";
 
-/** Maximum milliseconds for which a lost grant stays in use while its work runs. */
+/** Maximum milliseconds for which a lost grant stays in use while its work runs. The next holder waits for that. */
 const LOST_WORK_MS = 1_000;
 /** Maximum milliseconds between two comparisons of the clock with the deadlines. Timers do not count a suspend. */
 const CHECK_EVERY_MS = 1_000;
@@ -26,7 +26,10 @@ export interface GrantTableOptions {
   readonly onUseChanged: () => void;
 }
 
-/** The grants of one attachment, and their time: rules 5 to 7 of "Attaching" in ../DESIGN.md. Does no I/O. */
+/**
+ * The grants of one attachment. Each lasts for the lease of the newest response, counted from when its request was sent,
+ * and a lost token never returns. Does no I/O. See "Gaining and losing grants" in ../DESIGN.md.
+ */
 export class GrantTable {
   /** The held grants by shard. */
   readonly #held = new Map<number, ClientGrant>();

@@ -16,7 +16,7 @@ const UNSUPPORTED: Readonly<Record<RoleName, string>> = {
   owns: "keys have no owners: start the nodes with --shards, such as 251",
 };
 
-/** The work that an attached process offers to its node: rule 8 of "Attaching" in ../DESIGN.md. */
+/** The work that an attached process offers to its node. It offers a role while it has a handler, task or observer for it. */
 export class OfferedRoles {
   /** Number of handlers, tasks and observers for each role. */
   readonly #users: Record<RoleName, number>;
@@ -37,10 +37,13 @@ export class OfferedRoles {
     const offers = (role: RoleName) =>
       !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
     const [leads, owns] = [offers("leads"), offers("owns")];
+    const leaderTasks = this.#users.leads - (onSend ? 1 : 0);
     return {
-      ...{ leads, handlesSend: leads && onSend !== undefined },
-      ...{ owns, handlesKey: owns && onKey !== undefined },
-      ...(leads && this.#users.leads > (onSend ? 1 : 0) && { hasLeaderTask: true }),
+      leads,
+      handlesSend: leads && onSend !== undefined,
+      owns,
+      handlesKey: owns && onKey !== undefined,
+      ...(leads && leaderTasks > 0 && { hasLeaderTask: true }),
       handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined,
     };
   }

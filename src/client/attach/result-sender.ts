@@ -5,14 +5,15 @@ import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { retryPause } from "./retry-pause.ts";
 
+/** Maximum requests at once. With two, the node works on one while the other travels, and further results collect. */
 const MAX_IN_FLIGHT = 2;
-/** Maximum results of one request, and maximum bytes of its replies and failures unless it has only one. */
+/** Maximum results of one request, and maximum bytes of its replies and failures unless it has only one. Proxies limit bodies. */
 const MAX_RESULTS = 256;
 const MAX_BYTES = 262_144;
 
 type NumberedResult = Omit<DeliveryResult, "$typeName">;
 
-/** Reports the results of an attachment's deliveries: rule 12 of "Attaching" in ../DESIGN.md. */
+/** Reports the results of an attachment's deliveries, and repeats a failed request. Results that are ready share a request. */
 export class ResultSender {
   readonly #waiting: NumberedResult[] = [];
   readonly #senders = new CallGate();

@@ -1,0 +1,121 @@
+import { errorFields, HedgerowError } from "../../errors.ts";
+import type { AttachResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
+import { UnknownMethod } from "../transport/connection.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
+import type { AttachmentCalls } from "./attachment-calls.ts";
+import type { OutageLog } from "./outage-log.ts";
+import { REFUSAL_PAUSE_MS, retryPause } from "./retry-pause.ts";
+
+/** Default milliseconds that `start` waits for the node. In a pod the node may start long after the service. */
+const WAIT_MS = 60_000;
+/** Timeout of one call of `Attach`, in milliseconds. The node responds from its memory, so one that takes longer hangs. */
+const ATTACH_MS = 5_000;
+
+export interface AttachLoopOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly outages: OutageLog;
+  readonly calls: Pick<AttachmentCalls, "attach">;
+  /** Name of the process in the node's log and status. */
+  readonly process: string;
+  /** Aborts when the process begins to close, and ends the loop. */
+  readonly closing: AbortSignal;
+  /** Runs an attachment. Resolves when it has ended, and its grants are no longer in use. */
+  readonly serve: (node: AttachResponse) => Promise<void>;
+}
+
+/** Attaches a process to its node, and again after each lost attachment. Decides which failures reach the caller of `attach`. */
+export class AttachLoop {
+  /** While the program awaits `attach`, a refusal fails that call. Once it runs, refusals are only logged. */
+  #program: "awaiting" | "running" = "awaiting";
+  /** Settles at the first stream's first response, or at a refusal before it. */
+  readonly #opened = Promise.withResolvers<void>();
+  #lastFailure: HedgerowError | null = null;
+
+  constructor(private readonly options: AttachLoopOptions) {}
+
+  /** Whether the program has the result of `attach`. */
+  get isProgramRunning(): boolean {
+    return this.#program === "running";
+  }
+
+  /** Starts the loop, and resolves at the first stream's first response. The loop goes on even if this fails. */
+  async start(wait: CallOptions): Promise<void> {
+    const { runtime, closing } = this.options;
+    using waiting = new Operation(runtime.clock, "attach", wait, WAIT_MS, closing);
+    void this.#stayAttached();
+    try {
+      await waiting.race(this.#opened.promise);
+    } catch (error) {
+      throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
+    }
+  }
+
+  startInBackground(): void {
+    this.#program = "running";
+    void this.#stayAttached();
+  }
+
+  /** Called at the first response of each stream. */
+  onStreamOpened(): void {
+    this.#program = "running";
+    this.#opened.resolve();
+  }
+
+  /** Called if the node can never run some work of the process. `problem` is the line for the log. */
+  onUnsupported(problem: string, error: HedgerowError): void {
+    if (this.isProgramRunning) this.options.logger.error(problem, errorFields(error));
+    else this.#opened.reject(error);
+  }
+
+  /** Called when a call of the attachment has failed. */
+  onFailure(method: keyof AttachmentCalls, thrown: unknown): void {
+    const { closing, logger, outages } = this.options;
+    const error = withOlderReleaseFix(HedgerowError.from(thrown));
+    this.#lastFailure = error;
+    if (closing.aborted)
+      logger.debug("a call has failed while closing", { method, ...errorFields(error) });
+    else if (this.isProgramRunning || isTemporary(error)) outages.failed(method, error);
+    else this.#opened.reject(error);
+  }
+
+  async #stayAttached(): Promise<void> {
+    const { runtime, calls, process, closing: signal, outages, serve } = this.options;
+    for (let failures = 0; !signal.aborted; failures++) {
+      const began = runtime.clock.now();
+      let isRefused = false;
+      try {
+        const node = await calls.attach({ process }, { timeoutMs: ATTACH_MS, signal });
+        if (!signal.aborted) await serve(node);
+        // An attachment that has lasted ends the back-off.
+        if (runtime.clock.now() - began > ATTACH_MS) failures = 0;
+      } catch (error) {
+        isRefused = !isTemporary(HedgerowError.from(error));
+        this.onFailure("attach", error);
+      }
+      outages.awaitStream();
+      await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
+    }
+  }
+
+  #noNodeError(waitMs: number): HedgerowError {
+    const cause = this.#lastFailure ?? undefined;
+    const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
+    const fix = "start one with --attach, or correct the address";
+    return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
+  }
+}
+
+function isTemporary(error: HedgerowError): boolean {
+  return mayRepeat(error, "none") || error.code === "claim_lost";
+}
+
+/** An older release knows neither the call nor its flag. */
+function withOlderReleaseFix(error: HedgerowError): HedgerowError {
+  if (!(error.cause instanceof UnknownMethod)) return error;
+  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
+  return new HedgerowError("not_supported", message, { cause: error });
+}

@@ -77,7 +77,7 @@ export async function callJob(
   return end;
 }
 
-/** Milliseconds that a job keeps the schedule's lock after its signal has aborted. */
+/** Milliseconds that a job keeps the schedule's lock after its signal has aborted: as long as other work under a lock gets at a stop. */
 export const LINGER_MS = 5_000;
 
 /** The result of an attempt, as its process reports it. `interrupted` is a planned stop. */

@@ -7,9 +7,9 @@ import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
 
 /** Pauses before a failed task runs again, in milliseconds. */
 const PAUSE_MS = { first: 1_000, longest: 60_000 };
-/** Number of failures in a row, under one claim, from which a task keeps failing. */
+/** Number of failures in a row, under one claim, from which a task keeps failing. Their pauses last up to 15 s, which outlasts a short fault. */
 const KEEPS_FAILING_FROM = 5;
-/** Milliseconds after which an attempt resets the count of failures, and the back-off. */
+/** Milliseconds after which an attempt resets the count of failures, and the back-off. It equals the longest pause. */
 const STABLE_MS = 60_000;
 
 /** The back-off of a failed task. */

@@ -6,11 +6,11 @@ import { backoffMs, type CallOptions } from "../runtime/runtime.ts";
 import { HeldTask, type HeldTaskOptions, type TaskBackoff, untilEnded } from "./held-task.ts";
 import { withClaim } from "./with-claim.ts";
 
-/** Milliseconds that a stop waits for tasks. */
+/** Milliseconds that a stop waits for tasks. The wait for the work under their locks follows, and is longer. */
 const STOP_MS = 1_000;
 /** Pauses after a failed acquisition, in milliseconds. */
 const PAUSE_MS = { first: 1_000, longest: 10_000 };
-/** Minimum milliseconds between two releases by a task that keeps failing. */
+/** Minimum milliseconds between two releases by a task that keeps failing. If it fails everywhere, its lock must not circle. */
 const YIELD_EVERY_MS = 300_000;
 
 /** The part of a held lock that nodes and clients have in common. */

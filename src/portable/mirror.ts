@@ -32,8 +32,9 @@ export interface MirrorSource {
   readonly shutdown: AbortSignal;
 }
 
-/** Maximum age of a synced mirror's copy, in milliseconds. */
+/** Maximum age of a synced mirror's copy, in milliseconds. A client's stream has a heartbeat every 2 s, so one may be late. */
 export const MAX_LAG_MS = 5_000;
+/** Default timeout of the first copy, in milliseconds. It is longer than that of a call, since a copy may have many pages. */
 const SYNC_TIMEOUT_MS = 30_000;
 /** Pauses before a failed watch starts again, in milliseconds. */
 const PAUSE_MS = { first: 100, longest: 5_000 };

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { lockCalls } from "../../client/cluster/claims/claim-calls.ts";
+import { lockCalls } from "../../client/claims/claim-calls.ts";
 import { oneLine } from "../../observe/format.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";

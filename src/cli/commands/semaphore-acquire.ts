@@ -1,5 +1,5 @@
-import { permitCalls } from "../../client/cluster/claims/claim-calls.ts";
-import { OlderReleaseCheck } from "../../client/cluster/claims/older-release-check.ts";
+import { permitCalls } from "../../client/claims/claim-calls.ts";
+import { OlderReleaseCheck } from "../../client/claims/older-release-check.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";
 import { HOLD_EXIT_HELP } from "../exit.ts";

@@ -1,6 +1,6 @@
-import type { ClaimCalls, ClaimClients } from "../../client/cluster/claims/claim-calls.ts";
-import type { ClientClaim } from "../../client/cluster/claims/client-claim.ts";
-import { acquireClaim } from "../../client/cluster/claims/acquire-claim.ts";
+import type { ClaimCalls, ClaimClients } from "../../client/claims/claim-calls.ts";
+import type { ClientClaim } from "../../client/lease/client-claim.ts";
+import { acquireClaim } from "../../client/claims/acquire-claim.ts";
 import { HedgerowError } from "../../errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../rpc/limits.ts";
 import { reapOrphans } from "../../runtime/processes.ts";

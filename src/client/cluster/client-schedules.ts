@@ -61,7 +61,11 @@ export class ClientSchedules {
     };
     const loop = new ScheduleLoop({
       ...this.options,
-      ...{ rules, cron: text, timeZone, signal: end.signal, onRetry },
+      rules,
+      cron: text,
+      timeZone,
+      signal: end.signal,
+      onRetry,
       runJob({ run, held }) {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });

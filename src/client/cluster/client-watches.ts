@@ -1,12 +1,24 @@
 import type { CallOptions as WireCallOptions } from "@connectrpc/connect";
 import type { LogEntry } from "../../api/keys.ts";
-import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../api/watches.ts";
+import type {
+  Mirror,
+  MirrorOptions,
+  PrefixWatchOptions,
+  WatchBatch,
+  WatchOptions,
+} from "../../api/watches.ts";
 import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
+import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
-import type { MirrorBatch } from "../../portable/mirror.ts";
+import {
+  logMirrorError,
+  type MirrorBatch,
+  type MirrorSource,
+  openMirror,
+} from "../../portable/mirror.ts";
 import { NEVER_MS } from "../../rpc/proxy-error.ts";
 import { sleep } from "../../runtime/operation.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
 import { jumpDetector } from "../../runtime/web.ts";
 import type { HedgerowClient } from "../api.ts";
 import { withFix } from "../transport/connection.ts";
@@ -14,11 +26,11 @@ import { callOf } from "./client-keys.ts";
 import { batchFromWire, entryFromWire } from "./from-wire.ts";
 import { StreamFreshness } from "./stream-freshness.ts";
 
-/** Milliseconds before a watch begins again after `overloaded`. */
+/** Milliseconds before a watch begins again after `overloaded`. Only the end of another watch makes room, which is rare. */
 const BUSY_PAUSE_MS = 1_000;
 
 export interface ClientWatchesOptions {
-  readonly clock: Clock;
+  readonly runtime: Runtime;
   readonly logger: Logger;
   /** Aborts when the client is closed. */
   readonly shutdown: AbortSignal;
@@ -26,7 +38,7 @@ export interface ClientWatchesOptions {
   reportingClient(onRetry: (error: HedgerowError) => void): HedgerowClient;
 }
 
-/** The library's watches, as streams of the client API. The caller has checked the kinds of all arguments. */
+/** The library's watches and mirrors, as streams of the client API. The caller has checked the kinds of all arguments. */
 export class ClientWatches {
   readonly #client: HedgerowClient;
   /** Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning. */
@@ -48,15 +60,29 @@ export class ClientWatches {
     for await (const response of this.#responsesOf(open, signal)) yield batchFromWire(response);
   }
 
+  mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
+    const { runtime, logger, shutdown } = this.options;
+    if (options?.background && prefix !== "") checkKey(prefix); // no node checks it before the return
+    const source: MirrorSource = {
+      runtime,
+      watch: (cursor, signal, onOutage) =>
+        this.#watchForMirror({ prefix, cursor, signal }, onOutage),
+      logError: (error) => logMirrorError(logger, prefix, error),
+      shutdown,
+    };
+    return openMirror(source, options);
+  }
+
   /**
    * A mirror's watch. Calls `onOutage` when a stream cannot be opened. Heartbeats show that it has recovered. Ends after
    * a jump of the clock, which would count as lag for the rest of the stream. The mirror then starts the next watch.
    */
-  async *watchForMirror(
+  async *#watchForMirror(
     { prefix, cursor = "", signal }: PrefixWatchOptions,
     onOutage: (error: HedgerowError) => void,
   ): AsyncGenerator<MirrorBatch> {
-    const { clock, shutdown, reportingClient } = this.options;
+    const { runtime, shutdown, reportingClient } = this.options;
+    const { clock } = runtime;
     const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
     const freshness = new StreamFreshness(clock);
     const hasJumped = jumpDetector(clock);
@@ -94,7 +120,7 @@ export class ClientWatches {
         const isBusy = HedgerowError.is(error, "overloaded") && error.retryDelayMs !== NEVER_MS;
         if (hasResponse || !isBusy) throw withFix(error);
       }
-      await sleep(this.options.clock, BUSY_PAUSE_MS, signal).catch(() => {}); // the next stream reports an abort
+      await sleep(this.options.runtime.clock, BUSY_PAUSE_MS, signal).catch(() => {}); // the next stream reports an abort
     }
   }
 

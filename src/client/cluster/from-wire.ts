@@ -68,9 +68,14 @@ export function scheduleFromWire(schedule: wire.ScheduleStatus): ScheduleInfo {
 export function runFromWire(run: wire.RunStatus): RunInfo {
   const { attempt, node, manual } = run;
   return {
-    ...{ time: new Date(microsOf(run.time) / 1_000), attempt, node },
-    ...{ began: dateOf(run.began), ended: dateOf(run.ended) },
-    ...{ outcome: (run.outcome || null) as RunOutcome | null, error: run.error || null, manual },
+    time: new Date(microsOf(run.time) / 1_000),
+    attempt,
+    node,
+    began: dateOf(run.began),
+    ended: dateOf(run.ended),
+    outcome: (run.outcome || null) as RunOutcome | null,
+    error: run.error || null,
+    manual,
   };
 }
 

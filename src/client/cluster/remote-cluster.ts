@@ -1,11 +1,3 @@
-import { errorFields, HedgerowError } from "../../errors.ts";
-import { CallGate } from "../../concurrency/call-gate.ts";
-import { EphemeralLock } from "../../portable/ephemeral-lock.ts";
-import { scan, scanHistory, scanKeys } from "../../portable/key-scans.ts";
-import { KeyUpdater } from "../../portable/key-updater.ts";
-import type { PrefixWatchOptions } from "../../api/watches.ts";
-import { logMirrorError, type MirrorSource, openMirror } from "../../portable/mirror.ts";
-import type * as api from "../../api/index.ts";
 import {
   checkArguments,
   checkRemoval,
@@ -14,165 +6,58 @@ import {
   OPTIONS_OF,
 } from "../../api/checks/arguments.ts";
 import type { Cluster, ClusterClient } from "../../api/cluster.ts";
-import { checkKey } from "../../limits.ts";
-import { stderrLogger } from "../../observe/format.ts";
-import { guardedLogger, type Logger } from "../../observe/logger.ts";
-import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import type * as api from "../../api/index.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
+import { HedgerowError } from "../../errors.ts";
+import { scan, scanHistory, scanKeys } from "../../portable/key-scans.ts";
+import { KeyUpdater } from "../../portable/key-updater.ts";
 import { withClaim } from "../../portable/with-claim.ts";
-import { interruptedError } from "../../rpc/refusals.ts";
-import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
-import { leaseRuntime } from "../../runtime/web.ts";
-import { LockedTasks } from "../../portable/locked-tasks.ts";
-import type { HedgerowClient } from "../api.ts";
-import { Calls } from "../transport/calls.ts";
-import { ClientClaims } from "./claims/client-claims.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
-import { clientOf } from "../client.ts";
-import { ClientKeys, callOf } from "./client-keys.ts";
-import { ClientSchedules } from "./client-schedules.ts";
-import { ClientWatches } from "./client-watches.ts";
-import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
+import type { ConnectOptions, Platform } from "../connect-options.ts";
 import { withFix } from "../transport/connection.ts";
-import { memberFromWire, replyFromWire, runFromWire, scheduleFromWire } from "./from-wire.ts";
-import { checkClientOptions, hasCredentials } from "../client-options.ts";
-import type { HttpClient } from "../transport/http-client.ts";
-import { RequestChecker } from "../transport/request-checker.ts";
+import { callOf } from "./client-keys.ts";
+import { memberFromWire } from "./from-wire.ts";
+import { type AttachedPart, createRemoteParts, type RemoteParts } from "./remote-parts.ts";
 
-/** Additional milliseconds for the node's own error, which is more specific than a timeout. */
-const GRACE_MS = 250;
-/** Maximum milliseconds that `close` waits for calls in progress. */
+/** Maximum milliseconds that `close` waits for calls in progress. A stopping node gives its calls as long. */
 const DRAIN_MS = 2_000;
 
-/** The part of a client of `attach` that its other calls must know. */
-interface AttachedPart {
-  /** Id for the header `hedgerow-attachment`; null while there is no attachment. */
-  readonly attachmentId: string | null;
-  /** The callers of a message that the running code sends. */
-  readonly callers: string | undefined;
-  /** Called when the database has refused a fence. */
-  invalidate(fence: { readonly name: string; readonly token: string }): void;
-  countTaskFailure(kind: "lock"): void;
-  /** Called first when the client closes. */
-  close(): Promise<void>;
-}
-
-const utf8 = new TextEncoder();
+/** The steps of a client's life. While it is `closing`, its tasks, jobs and work under locks end, and may still make calls. */
+type ClientState = "open" | "closing" | "closed";
 
 /**
- * The library's interface over the client API. It checks arguments as a node does, and passes each call to its part:
- * `ClientKeys`, `ClientWatches`, `ClientClaims`, `LockedTasks` or `ClientSchedules`. All parts share the addresses of
- * one `Calls`. Its methods are bound, and have their types from `Cluster`.
+ * The library's interface over the client API. It checks arguments as a node does, passes each call to one of its
+ * `RemoteParts`, and closes these in order. Its methods are bound, and have their types from `Cluster`.
  */
 export class RemoteCluster implements ClusterClient {
   /** Set by `AttachedCluster`, which builds it from `parts`. */
   protected readonly attached: AttachedPart | null = null;
-  protected readonly parts: {
-    readonly runtime: Runtime;
-    readonly logger: Logger;
-    readonly calls: Calls;
-    readonly client: HedgerowClient;
-  };
-  readonly #runtime: Runtime = leaseRuntime();
-  readonly #logger: Logger;
-  readonly #timeoutMs: number;
-  readonly #http: OpenHttp | null;
-  readonly #client: HedgerowClient;
-  readonly #keys: ClientKeys;
-  readonly #watches: ClientWatches;
+  protected readonly parts: RemoteParts;
   readonly #updater: KeyUpdater;
-  readonly #claims: ClientClaims;
-  readonly #tasks: LockedTasks;
-  readonly #schedules: ClientSchedules;
   readonly #inFlight = new CallGate();
   /** Aborts at the end of `close`, and ends all calls and streams. */
   readonly #shutdown = new AbortController();
-  #closing: Promise<void> | null = null;
-  /** False once the work of a closing client has ended. Until then that work may make calls. */
-  #takesCalls = true;
+  #state: ClientState = "open";
+  /** The result of the first `close`. */
+  #closed: Promise<void> | null = null;
 
-  constructor(
-    { tls, logger: givenLogger, onEphemeralLost, closeOnSignal, ...options }: ConnectOptions,
-    platform: Platform,
-  ) {
-    const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
-    const runtime = this.#runtime;
-    const { clock } = runtime;
+  constructor({ closeOnSignal, ...options }: ConnectOptions, platform: Platform) {
     const shutdown = this.#shutdown.signal;
-    const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
-    if (checked.urls.some(hasCredentials))
-      logger.warn("an address has a user or password, which no node reads: give the option token");
-    this.#logger = logger;
-    this.#timeoutMs = checked.timeoutMs;
-    this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
-    const calls = new Calls(
-      { ...checked, http: this.#withAttachment(this.#http?.send ?? checked.http) },
-      runtime,
+    this.parts = createRemoteParts(options, platform, {
       shutdown,
-    );
-    const checker = new RequestChecker(null);
-    const clientWith = (changed: Parameters<Calls["with"]>[0]) =>
-      clientOf(calls.with(changed), clock, checker);
-    const client = clientOf(calls, clock, checker);
-    const holding = clientWith({ graceMs: 0 });
-    const warner = new RateLimitedWarner(clock, logger);
-    this.#client = client;
-    this.parts = { runtime, logger, calls, client };
-    this.#claims = new ClientClaims({
-      ...{ runtime, logger, warner, holding, trying: client, timeoutMs: checked.timeoutMs },
-      acquiring: clientWith({ retries: checked.urls.length - 1 }),
-      lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
-      newOwner: () => `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
-      label: platform.worker,
-      onRetry(error) {
-        if (error.code === "stopped") return; // a planned stop
-        warner.warn(
-          "claim",
-          "a wait for a lock or permit failed: trying again",
-          errorFields(withFix(error)),
-        );
-      },
+      isClosing: () => this.#state !== "open",
+      attached: () => this.attached,
     });
-    const ephemeralLock = new EphemeralLock({
-      ...{ runtime, logger, shutdown, self: "client", onLost: onEphemeralLost },
-      acquire: async (name) =>
-        (await this.#claims.lock(name).acquire({ timeoutMs: checked.timeoutMs })).withoutWork(),
-      isStopping: () => this.#closing !== null,
-    });
-    this.#keys = new ClientKeys({
-      client,
-      ephemeralFence: (what, call) => ephemeralLock.held(what, call),
-      onFenced: (fence) => {
-        this.#claims.invalidate(fence);
-        this.attached?.invalidate(fence);
-      },
-    });
-    this.#watches = new ClientWatches({
-      ...{ clock, logger, shutdown },
-      reportingClient: (onRetry) => clientWith({ onRetry }),
-    });
-    this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs: checked.timeoutMs });
-    this.#tasks = new LockedTasks({
-      ...{ runtime, logger },
-      onFailure: () => this.attached?.countTaskFailure("lock"),
-    });
-    this.#schedules = new ClientSchedules({
-      clock,
-      random: runtime.random,
-      client,
-      holding,
-      logger,
-      warner,
-      worker: platform.worker,
-      processZone: platform.processZone,
-    });
+    const { runtime, timeoutMs, schedules } = this.parts;
+    this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs });
     if (closeOnSignal === true)
-      closeAtSignals({ close: this.close, graceMs: () => this.#schedules.graceMs }, shutdown);
+      closeAtSignals({ close: this.close, graceMs: () => schedules.graceMs }, shutdown);
   }
 
   readonly put: Cluster["put"] = (key, value, options) =>
     this.call(() => {
       checkArguments("put", { key, value }, options, OPTIONS_OF.put);
-      return this.#keys.put(key, value, options);
+      return this.parts.keys.put(key, value, options);
     });
 
   readonly update: Cluster["update"] = (key, change, options) =>
@@ -184,19 +69,19 @@ export class RemoteCluster implements ClusterClient {
   readonly transaction: Cluster["transaction"] = (transaction, options) =>
     this.call(() => {
       checkTransaction(transaction, options);
-      return this.#keys.transact(transaction, options);
+      return this.parts.keys.transact(transaction, options);
     });
 
   readonly get: Cluster["get"] = (key, options) =>
     this.call(() => {
       checkArguments("get", { key }, options, OPTIONS_OF.get);
-      return this.#keys.get(key, options);
+      return this.parts.keys.get(key, options);
     });
 
   readonly getEntry: Cluster["getEntry"] = (key, options) =>
     this.call(async () => {
       checkArguments("getEntry", { key }, options, OPTIONS_OF.call);
-      return (await this.#keys.get(key, options))[0];
+      return (await this.parts.keys.get(key, options))[0];
     });
 
   readonly scan: Cluster["scan"] = (prefix, options) => scan(this, prefix, options);
@@ -206,158 +91,128 @@ export class RemoteCluster implements ClusterClient {
   readonly getPage: Cluster["getPage"] = (key, options) =>
     this.call(() => {
       checkArguments("getPage", { key }, options, OPTIONS_OF.getPage);
-      return this.#keys.getPage(key, options);
+      return this.parts.keys.getPage(key, options);
     });
 
   readonly keys: Cluster["keys"] = (options) =>
     this.call(() => {
       checkArguments("keys", {}, options, OPTIONS_OF.keys);
-      return this.#keys.keys(options);
+      return this.parts.keys.keys(options);
     });
 
   readonly list: Cluster["list"] = (options) =>
     this.call(() => {
       checkArguments("list", {}, options, OPTIONS_OF.keys);
-      return this.#keys.list(options);
+      return this.parts.keys.list(options);
     });
 
-  readonly watch = ((target: string | PrefixWatchOptions, options?: api.WatchOptions) => {
+  readonly watch = ((target: string | api.PrefixWatchOptions, options?: api.WatchOptions) => {
     checkWatch(target, options);
     return typeof target === "string"
-      ? this.#watches.watch(target, options)
-      : this.#watches.watchPrefix(target);
+      ? this.parts.watches.watch(target, options)
+      : this.parts.watches.watchPrefix(target);
   }) as Cluster["watch"];
 
   readonly mirror: Cluster["mirror"] = (prefix, options) =>
     this.call(() => {
       checkArguments("mirror", { prefix }, options, OPTIONS_OF.mirror);
-      if (options?.background && prefix !== "") checkKey(prefix); // no node checks it before the return
-      const source: MirrorSource = {
-        runtime: this.#runtime,
-        watch: (cursor, signal, onOutage) =>
-          this.#watches.watchForMirror({ prefix, cursor, signal }, onOutage),
-        logError: (error) => logMirrorError(this.#logger, prefix, error),
-        shutdown: this.#shutdown.signal,
-      };
-      return openMirror(source, options);
+      return this.parts.watches.mirror(prefix, options);
     });
 
   readonly send: Cluster["send"] = (data, options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("send", { data }, options, OPTIONS_OF.call);
-      return (await this.#client.send({ data: bytesOf(data) }, callOf(options))).data;
+      return this.parts.messages.send(data, options);
     });
 
   readonly sendToOwner: Cluster["sendToOwner"] = (key, data, options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
-      const request = { key, data: bytesOf(data), callers: this.attached?.callers };
-      return (await this.#client.sendToOwner(request, callOf(options))).data;
+      return this.parts.messages.sendToOwner(key, data, options);
     });
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
-      const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
-      const replies: api.BroadcastReply[] = [];
-      if (onlySendTo?.length === 0) return replies; // in a request it would mean all members
-      const request = { data: bytesOf(data), skipSelf, onlySendTo: [...(onlySendTo ?? [])] };
-      try {
-        for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
-          replies.push(replyFromWire(reply));
-      } catch (error) {
-        // After a reply some members have the message, so no error may say that nothing was done.
-        throw replies.length > 0 ? interruptedError("broadcast", HedgerowError.from(error)) : error;
-      }
-      return replies;
+      return this.parts.messages.broadcast(data, options);
     });
 
   readonly listMembers: Cluster["listMembers"] = (options) =>
     this.call(async () => {
       checkArguments("listMembers", {}, options, OPTIONS_OF.call);
-      return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
+      return (await this.parts.client.status({}, callOf(options))).members.map(memberFromWire);
     });
 
   readonly lock: Cluster["lock"] = (name, options) => {
     checkArguments("lock", { name }, options, OPTIONS_OF.lock);
-    return this.#claims.lock(name, options);
+    return this.parts.claims.lock(name, options);
   };
 
   readonly semaphore: Cluster["semaphore"] = (name, limit) => {
     checkArguments("semaphore", { name, limit });
-    return this.#claims.semaphore(name, limit);
+    return this.parts.claims.semaphore(name, limit);
   };
 
   readonly withLock: Cluster["withLock"] = async (name, work, options) => {
     checkArguments("withLock", { name, work }, options, OPTIONS_OF.withLock);
     const { timeoutMs, signal, ...terms } = options ?? {};
-    return await withClaim(this.#claims.lock(name, terms).acquire({ timeoutMs, signal }), work);
+    return await withClaim(
+      this.parts.claims.lock(name, terms).acquire({ timeoutMs, signal }),
+      work,
+    );
   };
 
   readonly whileLocked: Cluster["whileLocked"] = (name, task, options) => {
     this.checkOpen();
     checkArguments("whileLocked", { name, task }, options, OPTIONS_OF.lock);
-    return this.#tasks.add(this.#claims.lock(name, options), task);
+    return this.parts.tasks.add(this.parts.claims.lock(name, options), task);
   };
 
   readonly schedule: Cluster["schedule"] = (name, cron, job, options) => {
     this.checkOpen();
     checkArguments("schedule", { name, cron, job }, options, OPTIONS_OF.schedule);
-    return this.#schedules.add(name, cron, job, options);
+    return this.parts.schedules.add(name, cron, job, options);
   };
 
   readonly schedules: Cluster["schedules"] = (options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("schedules", {}, options, OPTIONS_OF.call);
-      await this.#schedules.declared();
-      return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
+      return this.parts.scheduleAdmin.list(options);
     });
 
   readonly runs: Cluster["runs"] = (name, options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("runs", { name }, options, OPTIONS_OF.call);
-      await this.#schedules.declared();
-      return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
+      return this.parts.scheduleAdmin.runs(name, options);
     });
 
   readonly runSchedule: Cluster["runSchedule"] = (name, options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("runSchedule", { name }, options, OPTIONS_OF.call);
-      await this.#schedules.declared();
-      const { run } = await this.#client.runSchedule({ name }, callOf(options));
-      if (run !== undefined) return runFromWire(run);
-      throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
+      return this.parts.scheduleAdmin.runNow(name, options);
     });
 
   readonly pauseSchedule: Cluster["pauseSchedule"] = (name, options) =>
-    this.#changePause("pauseSchedule", name, options);
+    this.call(() => {
+      checkArguments("pauseSchedule", { name }, options, OPTIONS_OF.call);
+      return this.parts.scheduleAdmin.changePause("pauseSchedule", name, options);
+    });
 
   readonly resumeSchedule: Cluster["resumeSchedule"] = (name, options) =>
-    this.#changePause("resumeSchedule", name, options);
-
-  #changePause(
-    method: "pauseSchedule" | "resumeSchedule",
-    name: string,
-    options?: CallOptions,
-  ): Promise<api.ScheduleInfo> {
-    return this.call(async () => {
-      checkArguments(method, { name }, options, OPTIONS_OF.call);
-      await this.#schedules.declared();
-      const { schedule } = await this.#client[method]({ name }, callOf(options));
-      if (schedule !== undefined) return scheduleFromWire(schedule);
-      throw new HedgerowError("outcome_unknown", "the response has no schedule: check the address");
+    this.call(() => {
+      checkArguments("resumeSchedule", { name }, options, OPTIONS_OF.call);
+      return this.parts.scheduleAdmin.changePause("resumeSchedule", name, options);
     });
-  }
 
   readonly deleteSchedule: Cluster["deleteSchedule"] = (name, options) =>
-    this.call(async () => {
+    this.call(() => {
       checkArguments("deleteSchedule", { name }, options, OPTIONS_OF.call);
-      await this.#client.deleteSchedule({ name }, callOf(options));
+      return this.parts.scheduleAdmin.delete(name, options);
     });
 
   readonly close = (): Promise<void> => {
-    this.#closing ??= this.#close();
-    return this.#closing;
+    this.#closed ??= this.#close();
+    return this.#closed;
   };
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -365,24 +220,18 @@ export class RemoteCluster implements ClusterClient {
   }
 
   async #close(): Promise<void> {
+    const { runtime, tasks, schedules, claims, http } = this.parts;
     const reason = closedError();
+    this.#state = "closing";
     if (this.attached !== null) await this.attached.close();
-    void this.#tasks.stop(); // `endWork` waits for the tasks
-    await this.#schedules.stop(reason); // a job may use locks until its grace is over
-    await this.#claims.endWork(reason);
-    this.#takesCalls = false;
-    await this.#claims.releaseAll(reason);
-    await this.#inFlight.drained(this.#runtime.clock, DRAIN_MS);
+    void tasks.stop(); // `endWork` waits for the tasks
+    await schedules.stop(reason); // a job may use locks until its grace is over
+    await claims.endWork(reason);
+    this.#state = "closed";
+    await claims.releaseAll(reason);
+    await this.#inFlight.drained(runtime.clock, DRAIN_MS);
     this.#shutdown.abort(reason);
-    this.#http?.close();
-  }
-
-  #withAttachment(send: HttpClient): HttpClient {
-    return (request, isStreamed) => {
-      const id = this.attached?.attachmentId;
-      if (id) request.header.set("hedgerow-attachment", id);
-      return send(request, isStreamed);
-    };
+    http?.close();
   }
 
   #removal(method: "delete" | "purge"): Cluster["delete"] {
@@ -390,19 +239,20 @@ export class RemoteCluster implements ClusterClient {
       this.call<unknown>(() => {
         checkRemoval(method, target, options);
         return typeof target === "string"
-          ? this.#keys.remove(method, target, options)
-          : this.#keys.removePrefix(method, target.prefix, options);
+          ? this.parts.keys.remove(method, target, options)
+          : this.parts.keys.removePrefix(method, target.prefix, options);
       });
     return remove as Cluster["delete"];
   }
 
   /** Throws `stopped` once the client has begun to close. */
   protected checkOpen(): void {
-    if (this.#closing !== null) throw closedError();
+    if (this.#state !== "open") throw closedError();
   }
 
+  /** Makes a call that `close` waits for, and adds the fix to its error. */
   protected async call<T>(call: () => Promise<T>): Promise<T> {
-    if (!this.#takesCalls) throw closedError();
+    if (this.#state === "closed") throw closedError();
     const leave = this.#inFlight.enter();
     try {
       return await call();
@@ -412,10 +262,6 @@ export class RemoteCluster implements ClusterClient {
       leave();
     }
   }
-}
-
-function bytesOf(data: api.Bytes): Uint8Array {
-  return typeof data === "string" ? utf8.encode(data) : data;
 }
 
 function closedError(): HedgerowError {

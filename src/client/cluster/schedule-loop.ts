@@ -7,13 +7,14 @@ import type { RunResult } from "../../portable/call-job.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
-import { CancelableWait } from "./claims/cancelable-wait.ts";
-import { ClientClaim } from "./claims/client-claim.ts";
+import { CancelableWait } from "../claims/cancelable-wait.ts";
+import { ClientClaim } from "../lease/client-claim.ts";
 
 /** Timeout of one wait for an attempt in milliseconds. Proxies end quiet requests after 30 s or more. */
 const POLL_TIMEOUT_MS = 25_000;
-/** Timeout of the calls that do not wait. */
+/** Timeout of the calls that do not wait, in milliseconds: the default of all calls. */
 const CALL_TIMEOUT_MS = 10_000;
+/** Pause after a failed poll, in milliseconds. The call itself has retried with back-off. */
 const RETRY_MS = 1_000;
 
 const NOT_CALLED: RunResult = {
@@ -146,7 +147,9 @@ export class ScheduleLoop {
       const claim = await ClientClaim.confirm(
         { clock, what, onUnreleased: () => {}, onBlocked },
         {
-          ...{ id: token, lease, sentAt },
+          id: token,
+          lease,
+          sentAt,
           renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
           release: async () => {}, // FinishRun releases the lock
         },

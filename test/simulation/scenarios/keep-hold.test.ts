@@ -3,10 +3,7 @@ import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import type { HandlerContext } from "@connectrpc/connect";
-import {
-  LeaseRenewer,
-  type LeaseRenewerOptions,
-} from "../../../src/client/cluster/claims/lease-renewer.ts";
+import { LeaseRenewer, type LeaseRenewerOptions } from "../../../src/client/lease/lease-renewer.ts";
 import { HoldLockRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { holdLock } from "../../../src/http/api/older-holds.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";

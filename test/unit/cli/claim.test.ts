@@ -1,9 +1,7 @@
 import { expect, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import type {
-  ClaimRequest,
-  GrantResponse,
-} from "../../../src/client/cluster/claims/claim-calls.ts";
+import type { ClaimRequest } from "../../../src/client/claims/claim-calls.ts";
+import type { GrantResponse } from "../../../src/client/lease/client-claim.ts";
 import { runWhileHeld } from "../../../src/cli/hold/run-while-held.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { sleep } from "../../../src/runtime/operation.ts";

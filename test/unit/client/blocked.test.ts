@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { ClientClaim } from "../../../src/client/cluster/claims/client-claim.ts";
+import { ClientClaim } from "../../../src/client/lease/client-claim.ts";
 import { connect } from "../../../src/client/node.ts";
 import { AcquireLockResponseSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";

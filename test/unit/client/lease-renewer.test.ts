@@ -1,10 +1,7 @@
 import { expect, mock, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import fc from "fast-check";
-import {
-  LeaseRenewer,
-  type LeaseRenewerOptions,
-} from "../../../src/client/cluster/claims/lease-renewer.ts";
+import { LeaseRenewer, type LeaseRenewerOptions } from "../../../src/client/lease/lease-renewer.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { Machine, MAX_DRIFT } from "../../simulation/world/machine.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";

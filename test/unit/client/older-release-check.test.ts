@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { HedgerowClient } from "../../../src/client/api.ts";
-import { OlderReleaseCheck } from "../../../src/client/cluster/claims/older-release-check.ts";
+import { OlderReleaseCheck } from "../../../src/client/claims/older-release-check.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 
 /** A check of a node whose members have these releases. The first member is the node itself. */

@@ -1,25 +1,25 @@
-import { errorFields, HedgerowError } from "../../../errors.ts";
-import { KeyedMutex } from "../../../concurrency/keyed-mutex.ts";
-import { endWork } from "../../../portable/end-work.ts";
-import type * as api from "../../../api/index.ts";
-import { checkArguments, OPTIONS_OF } from "../../../api/checks/arguments.ts";
-import type { Logger } from "../../../observe/logger.ts";
-import type { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
-import { BLOCKED_FIX } from "../../../portable/block-meter.ts";
-import { withPermitOf } from "../../../portable/with-claim.ts";
-import { onAbort } from "../../../runtime/abort.ts";
-import { Operation } from "../../../runtime/operation.ts";
-import type { CallOptions } from "../../../runtime/runtime.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
+import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
+import { endWork } from "../../portable/end-work.ts";
+import type * as api from "../../api/index.ts";
+import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
+import type { Logger } from "../../observe/logger.ts";
+import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import { BLOCKED_FIX } from "../../portable/block-meter.ts";
+import { withPermitOf } from "../../portable/with-claim.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
 import {
   checkLockLease,
   checkLockName,
   checkSemaphore,
   DEFAULT_LOCK_LEASE_MS,
-} from "../../../api/checks/locks.ts";
-import type { HedgerowClient } from "../../api.ts";
-import { withFix } from "../../transport/connection.ts";
+} from "../../api/checks/locks.ts";
+import type { HedgerowClient } from "../api.ts";
+import { withFix } from "../transport/connection.ts";
 import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./claim-calls.ts";
-import type { ClientClaim } from "./client-claim.ts";
+import type { ClientClaim } from "../lease/client-claim.ts";
 import { acquireClaim } from "./acquire-claim.ts";
 import { OlderReleaseCheck } from "./older-release-check.ts";
 

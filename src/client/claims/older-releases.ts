@@ -1,8 +1,8 @@
-import { HedgerowError } from "../../../errors.ts";
-import { onAbort } from "../../../runtime/abort.ts";
-import { Operation } from "../../../runtime/operation.ts";
+import { HedgerowError } from "../../errors.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { Operation } from "../../runtime/operation.ts";
 import { RESPONSE_MS, type ClaimCalls, type ClaimClients, durationOf } from "./claim-calls.ts";
-import type { Grant } from "./client-claim.ts";
+import type { Grant } from "../lease/client-claim.ts";
 
 // Nodes of the oldest release, 0.1.0 (3ca1cb9), grant claims only by the streams HoldLock and HoldSemaphore, which
 // KeepHold renews. The client uses these calls only after such a node has refused an acquisition.

@@ -1,18 +1,25 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
-import { HedgerowError } from "../../../errors.ts";
-import { blockedText } from "../../../portable/block-meter.ts";
-import { HeldClaim } from "../../../portable/held-claim.ts";
-import { onAbort } from "../../../runtime/abort.ts";
-import type { Clock } from "../../../runtime/runtime.ts";
-import type { GrantResponse } from "./claim-calls.ts";
+import { HedgerowError } from "../../errors.ts";
+import { blockedText } from "../../portable/block-meter.ts";
+import { HeldClaim } from "../../portable/held-claim.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 
-/** Timeouts of a release in milliseconds. The second is for a claim that has ended, or that no node has confirmed. */
+/** Timeouts of a release in milliseconds. The second is for a claim that has ended, or that no node has confirmed: its node may be down. */
 const RELEASE_MS = 5_000;
 const RELEASE_LOST_MS = 500;
 /** A reason that nobody reads. The default one is an exception, whose stack is slow to create. */
 const RENEWALS_ENDED = "the renewals have ended";
+
+/** A node's response to a successful acquisition. */
+export interface GrantResponse {
+  /** Fencing token of a lock, or owner of a permit. */
+  readonly id: string;
+  /** Duration of the claim, counted from when the call was sent. */
+  readonly lease: Duration | undefined;
+}
 
 /** A lock, permit or attempt of a schedule that a node has granted, with the calls that renew and release it. */
 export interface Grant extends GrantResponse {

@@ -1,8 +1,8 @@
-import { onAbort } from "../../../runtime/abort.ts";
-import type { Clock, Timer } from "../../../runtime/runtime.ts";
-import type { HedgerowClient } from "../../api.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { HedgerowClient } from "../api.ts";
 
-/** Maximum milliseconds for which a canceled request stays open. */
+/** Maximum milliseconds for which a canceled request stays open. Only an older release, or a node that hangs, needs them all. */
 const CANCELED_OPEN_MS = 1_000;
 
 /**

@@ -1,14 +1,15 @@
 import type { Message } from "@bufbuild/protobuf";
 import { type Duration, durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
-import { HedgerowError } from "../../../errors.ts";
+import { HedgerowError } from "../../errors.ts";
 import type {
   AcquireLockResponse,
   AcquireSemaphoreResponse,
-} from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Runtime } from "../../../runtime/runtime.ts";
-import type { HedgerowClient } from "../../api.ts";
-import type { BatchableCallOptions } from "../../transport/sharing/call-kinds.ts";
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { HedgerowClient } from "../api.ts";
+import type { BatchableCallOptions } from "../transport/sharing/call-kinds.ts";
+import type { GrantResponse } from "../lease/client-claim.ts";
 import type { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Request for a lock or permit. */
@@ -20,14 +21,6 @@ export interface ClaimRequest {
   readonly waited: Duration;
   /** Id with which CancelWait ends the wait. */
   readonly waitId: string;
-}
-
-/** A node's response to a successful acquisition. */
-export interface GrantResponse {
-  /** Fencing token of a lock, or owner of a permit. */
-  readonly id: string;
-  /** Duration of the claim, counted from when the call was sent. */
-  readonly lease: Duration | undefined;
 }
 
 /** Identifies a granted claim in renewals and in its release. */
@@ -115,7 +108,8 @@ export interface ClaimClients {
   /** Called before an acquisition is repeated after a failure. */
   onRetry(error: HedgerowError): void;
 }
-/** Milliseconds after the end of the wait within which a node must respond. */
+
+/** Milliseconds after the end of the wait within which a node must respond. It may still have to reach its leader and database. */
 export const RESPONSE_MS = 5_000;
 /** Maximum `wait` of a stream and `waited` of a request, in milliseconds: 24 days, the longest delay of a timer. */
 const MAX_DURATION_MS = 24 * 86_400_000;

@@ -1,10 +1,10 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
-import { BlockMeter } from "../../../portable/block-meter.ts";
-import { anySignal } from "../../../runtime/abort.ts";
-import { sleep } from "../../../runtime/operation.ts";
-import type { Clock } from "../../../runtime/runtime.ts";
+import { BlockMeter } from "../../portable/block-meter.ts";
+import { anySignal } from "../../runtime/abort.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 
-/** Minimum milliseconds between two renewals, and minimum timeout of one. */
+/** Minimum milliseconds between two renewals, and minimum timeout of one. A lease near 0 must not cause a busy loop. */
 const MIN_INTERVAL_MS = 10;
 /** Maximum milliseconds between renewals before the claim is confirmed, since the work waits for that. */
 const MAX_UNCONFIRMED_INTERVAL_MS = 500;
@@ -124,10 +124,12 @@ export class LeaseRenewer {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
   }
 
+  /** Leaves time for more than twenty further renewals within the lease. */
   get #retryMs(): number {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 32);
   }
 
+  /** Bounds the renewals in flight to eight, and the time for which a release waits for them. */
   get #timeoutMs(): number {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 4);
   }

@@ -1,6 +1,6 @@
 import type { CallOptions } from "@connectrpc/connect";
-import type { Clock } from "../../../runtime/runtime.ts";
-import type { HedgerowClient } from "../../api.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { HedgerowClient } from "../api.ts";
 
 /** Milliseconds for which a cluster counts as free of the oldest release. It is short, since a rollback may bring one back. */
 const TRUST_MS = 10_000;

@@ -1,0 +1,194 @@
+import { HedgerowError } from "../../errors.ts";
+import { NEVER_MS } from "../../rpc/proxy-error.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { isOutcomeUnknownToClient, mayRepeat } from "../transport/retry-rules.ts";
+import type { BatchableAcquisition } from "../transport/sharing/call-kinds.ts";
+import { CancelableWait } from "./cancelable-wait.ts";
+import {
+  type ClaimCalls,
+  type ClaimClients,
+  durationOf,
+  grantIdOf,
+  RESPONSE_MS,
+} from "./claim-calls.ts";
+import type { Grant } from "../lease/client-claim.ts";
+import { grantByStream, OLDER_RELEASE_REFUSALS } from "./older-releases.ts";
+
+/** Maximum wait of one call, in milliseconds. Proxies end requests that are quiet for longer. */
+const LONGEST_WAIT_MS = 8_000;
+/** Wait of a call that finds out whether any node responds, in milliseconds. It is short, since the caller's error is overdue. */
+const PROBE_WAIT_MS = 1_000;
+/** Pause after a refusal that did not wait, such as that of an owner whose earlier run was killed, in milliseconds. */
+const PAUSE_MS = 500;
+
+export interface GrantWaitOptions {
+  /** Maximum wait in milliseconds; 0: tries once. */
+  readonly waitMs: number;
+  /** Milliseconds that the caller has already waited. Default 0. */
+  readonly waitedMs?: number;
+  /** Milliseconds within which a first node must respond. Default: no limit. */
+  readonly connectTimeoutMs?: number;
+  /** Whether to wait while the owner has a permit from an earlier process. Default false: throws `already_held`. */
+  readonly waitsForOwner?: boolean;
+  /** Ends the wait, within a second. A grant that arrives meanwhile is released. */
+  readonly signal: AbortSignal;
+  /** Called if the claim could not be released. */
+  readonly onUnreleased: (error: HedgerowError) => void;
+}
+
+/** Whether the client's addresses are known to be right. */
+type Contact =
+  /** No node has responded yet. The wait fails when `connectTimeoutMs` is over. */
+  | "none"
+  /** The same, but the last call broke off, as if its node had died during a long wait. The next call is short, and decides. */
+  | "probing"
+  /** A node has responded, or the caller has set no limit. The wait outlasts any outage. */
+  | "established";
+
+/** One call of a wait. */
+interface WaitCall {
+  /** Milliseconds that were left of the whole wait when the call began. */
+  readonly leftMs: number;
+  /** Milliseconds for which the node may keep the call waiting. The last call has all of `leftMs`. */
+  waitMs: number;
+}
+
+/** A wait for a lock or permit. It repeats its call until a node grants the claim, or the caller's time is over. */
+export class GrantWait {
+  readonly #clock: Clock;
+  readonly #contactDeadline: number;
+  #contact: Contact;
+  /** Whether `already_held` may be due to a permit that nobody uses, which will expire. */
+  #mayBeOwnPermit: boolean;
+  #previousError: unknown = null;
+
+  /** `since`: the time at which the caller's wait began. */
+  constructor(
+    private readonly clients: ClaimClients,
+    private readonly calls: ClaimCalls,
+    private readonly options: GrantWaitOptions,
+    private readonly since: number,
+  ) {
+    const { connectTimeoutMs = Infinity, waitsForOwner = false } = options;
+    this.#clock = clients.runtime.clock;
+    this.#contactDeadline = this.#clock.now() + connectTimeoutMs;
+    this.#contact = connectTimeoutMs === Infinity ? "established" : "none";
+    this.#mayBeOwnPermit = waitsForOwner;
+  }
+
+  /** Throws the error of the last call. */
+  async granted(): Promise<Grant> {
+    for (;;) {
+      const leftMs = this.#leftMs();
+      const longestMs = this.#contact === "probing" ? PROBE_WAIT_MS : LONGEST_WAIT_MS;
+      const call = { leftMs, waitMs: Math.min(longestMs, leftMs) };
+      try {
+        return await this.#send(call);
+      } catch (error) {
+        if (!(error instanceof HedgerowError) || !this.#mayContinue(call, error))
+          throw this.#finalError(call, error);
+        this.#previousError = error;
+        if (error.code !== "not_acquired") await this.#pauseAfter(error);
+      }
+    }
+  }
+
+  async #send(call: WaitCall): Promise<Grant> {
+    const { clients, calls } = this;
+    const { waitedMs = 0, signal, onUnreleased } = this.options;
+    const wait = {
+      waitMs: call.waitMs,
+      waitedMs: waitedMs + this.#clock.now() - this.since,
+      signal,
+    };
+    try {
+      return await grantByCall(clients, calls, wait, onUnreleased);
+    } catch (error) {
+      if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS)) throw error;
+      call.waitMs = call.leftMs; // one stream lasts for the whole wait
+      return await grantByStream(clients, calls, call.waitMs, signal);
+    }
+  }
+
+  /** Records what the error shows of the nodes and of the owner's permit. Returns whether another call follows. */
+  #mayContinue({ leftMs, waitMs }: WaitCall, error: HedgerowError): boolean {
+    // Timers may fire a little early.
+    if (this.#leftMs() < 1 || this.options.signal.aborted || !isTemporary(error)) return false;
+    if (error.code === "not_acquired" && waitMs === leftMs) return false;
+    if (error.code === "already_held" && !this.#mayBeOwnPermit) return false;
+    const isBroken = isOutcomeUnknownToClient(error);
+    this.#mayBeOwnPermit ||= isBroken || error.code === "canceled";
+    if (hasNodeResponded(error)) this.#contact = "established";
+    if (this.#contact === "established") return true;
+    const needsProbe = isBroken && this.#contact === "none";
+    this.#contact = isBroken ? "probing" : "none";
+    return needsProbe || this.#clock.now() < this.#contactDeadline;
+  }
+
+  /** A previous `already_held` says more than the `not_acquired` of a last call with almost no time. */
+  #finalError({ leftMs }: WaitCall, error: unknown): unknown {
+    const wasTooShort = leftMs < PAUSE_MS && HedgerowError.is(error, "not_acquired");
+    const previous = this.#previousError;
+    return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
+  }
+
+  /** Reports a failure, and waits before the next call. Rejects when the signal aborts. */
+  #pauseAfter(error: HedgerowError): Promise<void> {
+    const pauseMs = Math.min(this.#leftMs(), Math.max(PAUSE_MS, error.retryDelayMs ?? 0));
+    if (!HedgerowError.is(error, "already_held", "canceled")) this.clients.onRetry(error);
+    return sleep(this.#clock, pauseMs, this.options.signal);
+  }
+
+  #leftMs(): number {
+    return Math.max(0, this.since + this.options.waitMs - this.#clock.now());
+  }
+}
+
+/** `cause` has the last attempt's error if an earlier attempt's outcome is unknown. */
+function hasNodeResponded(error: HedgerowError): boolean {
+  if (isOutcomeUnknownToClient(error)) return HedgerowError.is(error.cause, "not_acquired");
+  return error.code !== "unavailable";
+}
+
+/**
+ * After a broken call the claim may seem taken until its node notices. `canceled`: that node has withdrawn the hold, and
+ * the client repeated the call at an older node, which requests no new permit.
+ */
+function isTemporary(error: HedgerowError): boolean {
+  if (error.retryDelayMs === NEVER_MS) return false;
+  return (
+    HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") ||
+    mayRepeat(error, "none")
+  );
+}
+
+/** Makes one call for the claim, under a new `hold`. A cancellation loses no grant that is on its way. */
+async function grantByCall(
+  { runtime, acquiring, holding }: ClaimClients,
+  calls: ClaimCalls,
+  { waitMs, waitedMs, signal }: { waitMs: number; waitedMs: number; signal: AbortSignal },
+  onUnreleased: GrantWaitOptions["onUnreleased"],
+): Promise<Grant> {
+  const hold = runtime.random.id();
+  const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs), waitId: hold };
+  const sentAt = runtime.clock.now();
+  const timeoutMs = waitMs + RESPONSE_MS;
+  using wait = new CancelableWait(runtime.clock, holding, hold, signal);
+  const limits = { timeoutMs, signal: wait.signal };
+  const acquisition: BatchableAcquisition = {
+    mayWait: waitMs > 0,
+    canceled: signal,
+    onLateGrant(response) {
+      const claim = { id: grantIdOf(response), hold };
+      calls.release(holding, claim, { timeoutMs: RESPONSE_MS }).catch(onUnreleased);
+    },
+  };
+  const { id, lease } = await calls.acquire(acquiring, request, { ...limits, acquisition });
+  const granted = { id, lease, sentAt };
+  return {
+    ...granted,
+    renew: (call) => calls.renew(holding, { id, hold }, call),
+    release: (call) => calls.release(holding, { id, hold }, call),
+  };
+}

@@ -1,0 +1,51 @@
+import type { BroadcastOptions, BroadcastReply, Bytes } from "../../api/messages.ts";
+import { HedgerowError } from "../../errors.ts";
+import { interruptedError } from "../../rpc/refusals.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import type { HedgerowClient } from "../api.ts";
+import { callOf } from "./client-keys.ts";
+import { replyFromWire } from "./from-wire.ts";
+
+export interface ClientMessagesOptions {
+  readonly client: HedgerowClient;
+  /** Default timeout of a broadcast. As a stream it would have none. */
+  readonly timeoutMs: number;
+  /** The callers of a message that the running code sends; undefined outside of a key's handler. */
+  callers(): string | undefined;
+}
+
+const utf8 = new TextEncoder();
+
+/** The library's methods for messages, as calls of the client API. The caller has checked the kinds of all arguments. */
+export class ClientMessages {
+  constructor(private readonly options: ClientMessagesOptions) {}
+
+  async send(data: Bytes, options?: CallOptions): Promise<Uint8Array> {
+    return (await this.options.client.send({ data: bytesOf(data) }, callOf(options))).data;
+  }
+
+  async sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array> {
+    const request = { key, data: bytesOf(data), callers: this.options.callers() };
+    return (await this.options.client.sendToOwner(request, callOf(options))).data;
+  }
+
+  async broadcast(data: Bytes, options: BroadcastOptions = {}): Promise<BroadcastReply[]> {
+    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.options.timeoutMs } = options;
+    const replies: BroadcastReply[] = [];
+    if (onlySendTo?.length === 0) return replies; // in a request it would mean all members
+    const request = { data: bytesOf(data), skipSelf, onlySendTo: [...(onlySendTo ?? [])] };
+    const call = callOf({ signal, timeoutMs });
+    try {
+      for await (const reply of this.options.client.broadcast(request, call))
+        replies.push(replyFromWire(reply));
+    } catch (error) {
+      // After a reply some members have the message, so no error may say that nothing was done.
+      throw replies.length > 0 ? interruptedError("broadcast", HedgerowError.from(error)) : error;
+    }
+    return replies;
+  }
+}
+
+function bytesOf(data: Bytes): Uint8Array {
+  return typeof data === "string" ? utf8.encode(data) : data;
+}

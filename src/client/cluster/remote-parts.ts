@@ -1,0 +1,175 @@
+import { errorFields } from "../../errors.ts";
+import { stderrLogger } from "../../observe/format.ts";
+import { guardedLogger, type Logger } from "../../observe/logger.ts";
+import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import { EphemeralLock } from "../../portable/ephemeral-lock.ts";
+import { LockedTasks } from "../../portable/locked-tasks.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import { leaseRuntime } from "../../runtime/web.ts";
+import type { HedgerowClient } from "../api.ts";
+import { ClientClaims } from "../claims/client-claims.ts";
+import { clientOf } from "../client.ts";
+import {
+  type CheckedClientOptions,
+  checkClientOptions,
+  hasCredentials,
+} from "../client-options.ts";
+import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
+import { Calls } from "../transport/calls.ts";
+import { withFix } from "../transport/connection.ts";
+import type { HttpClient } from "../transport/http-client.ts";
+import { RequestChecker } from "../transport/request-checker.ts";
+import { ClientKeys } from "./client-keys.ts";
+import { ClientMessages } from "./client-messages.ts";
+import { ClientScheduleAdmin } from "./client-schedule-admin.ts";
+import { ClientSchedules } from "./client-schedules.ts";
+import { ClientWatches } from "./client-watches.ts";
+
+/** Additional milliseconds for the node's own error, which is more specific than a timeout. */
+const GRACE_MS = 250;
+
+/** The part of a client of `attach` that its other calls must know. */
+export interface AttachedPart {
+  /** Id for the header `hedgerow-attachment`; null while there is no attachment. */
+  readonly attachmentId: string | null;
+  /** The callers of a message that the running code sends. */
+  readonly callers: string | undefined;
+  /** Called when the database has refused a fence. */
+  invalidate(fence: { readonly name: string; readonly token: string }): void;
+  countTaskFailure(kind: "lock"): void;
+  /** Called first when the client closes. */
+  close(): Promise<void>;
+}
+
+/** The state of the client that owns the parts. */
+interface PartsOwner {
+  /** Aborts at the end of `close`, and ends all calls and streams. */
+  readonly shutdown: AbortSignal;
+  isClosing(): boolean;
+  /** null for a client of `connect`. */
+  attached(): AttachedPart | null;
+}
+
+/** The parts of a client of `connect` or `attach`, one for each feature. All share the addresses of one `Calls`. */
+export interface RemoteParts {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Default timeout of a call in milliseconds. */
+  readonly timeoutMs: number;
+  /** The client's own connections; null if it uses `fetch`. */
+  readonly http: OpenHttp | null;
+  readonly calls: Calls;
+  readonly client: HedgerowClient;
+  readonly keys: ClientKeys;
+  readonly watches: ClientWatches;
+  readonly messages: ClientMessages;
+  readonly claims: ClientClaims;
+  readonly tasks: LockedTasks;
+  readonly schedules: ClientSchedules;
+  readonly scheduleAdmin: ClientScheduleAdmin;
+}
+
+/** Creates the parts, which open no connection before their first call. Throws `invalid_argument`. */
+export function createRemoteParts(
+  { tls, logger: givenLogger, onEphemeralLost, ...options }: ConnectOptions,
+  platform: Platform,
+  { shutdown, isClosing, attached }: PartsOwner,
+): RemoteParts {
+  const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
+  const runtime = leaseRuntime();
+  const { clock, random } = runtime;
+  const warner = new RateLimitedWarner(clock, logger);
+  const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
+  const { urls, timeoutMs } = checked;
+  if (urls.some(hasCredentials))
+    logger.warn("an address has a user or password, which no node reads: give the option token");
+
+  const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
+  const send = withAttachmentHeader(http?.send ?? checked.http, attached);
+  const calls = new Calls({ ...checked, http: send }, runtime, shutdown);
+  const checker = new RequestChecker(null);
+  const client = clientOf(calls, clock, checker);
+  const clientWith = (changed: Partial<CheckedClientOptions>) =>
+    clientOf(calls.with(changed), clock, checker);
+  // Renewals and releases must not outlast their timeout.
+  const holding = clientWith({ graceMs: 0 });
+
+  const { worker, processZone } = platform;
+  const claims = new ClientClaims({
+    runtime,
+    logger,
+    warner,
+    timeoutMs,
+    holding,
+    trying: client,
+    acquiring: clientWith({ retries: urls.length - 1 }),
+    lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
+    newOwner: () => `${worker.replace(/\s/g, "") || "client"}/${random.id()}`,
+    label: worker,
+    onRetry(error) {
+      if (error.code === "stopped") return; // a planned stop
+      const fields = errorFields(withFix(error));
+      warner.warn("claim", "a wait for a lock or permit failed: trying again", fields);
+    },
+  });
+  const ephemeralLock = new EphemeralLock({
+    runtime,
+    logger,
+    shutdown,
+    self: "client",
+    acquire: async (name) => (await claims.lock(name).acquire({ timeoutMs })).withoutWork(),
+    isStopping: isClosing,
+    onLost: onEphemeralLost,
+  });
+  const keys = new ClientKeys({
+    client,
+    ephemeralFence: (what, call) => ephemeralLock.held(what, call),
+    onFenced(fence) {
+      claims.invalidate(fence);
+      attached()?.invalidate(fence);
+    },
+  });
+  const schedules = new ClientSchedules({
+    clock,
+    random,
+    client,
+    holding,
+    logger,
+    warner,
+    worker,
+    processZone,
+  });
+  return {
+    runtime,
+    logger,
+    timeoutMs,
+    http,
+    calls,
+    client,
+    keys,
+    watches: new ClientWatches({
+      runtime,
+      logger,
+      shutdown,
+      reportingClient: (onRetry) => clientWith({ onRetry }),
+    }),
+    messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
+    claims,
+    tasks: new LockedTasks({
+      runtime,
+      logger,
+      onFailure: () => attached()?.countTaskFailure("lock"),
+    }),
+    schedules,
+    scheduleAdmin: new ClientScheduleAdmin(client, () => schedules.declared()),
+  };
+}
+
+/** Names the process's attachment in each request, while it has one. */
+function withAttachmentHeader(send: HttpClient, attached: PartsOwner["attached"]): HttpClient {
+  return (request, isStreamed) => {
+    const id = attached()?.attachmentId;
+    if (id) request.header.set("hedgerow-attachment", id);
+    return send(request, isStreamed);
+  };
+}

@@ -120,6 +120,7 @@ class Server(ThreadingHTTPServer):
 
 if __name__ == "__main__":
     node_url, port = sys.argv[1:]
+    # Not close_on_signal, which would close the client before the open requests have ended.
     for stop in signal.SIGTERM, signal.SIGINT:
         signal.signal(stop, lambda *_: sys.exit())  # leaves the blocks, which hands the documents over
     with hedgerow.attach(node_url, on_key=serve_document) as node:

@@ -27,7 +27,8 @@ testProgram(PAGE, "service", "one of two leads and replies, and then the other",
   await page.stop(first);
   await until("the second leads", () => hasWorked(second));
   expect(text(await cluster.send("Bob"))).toBe("hello Bob");
-  await page.stop(second, page.language === "python" ? "SIGTERM" : "SIGINT"); // Python prints its KeyboardInterrupt
+  expect(await cluster.getEntry("greeted")).toMatchObject({ value: "Bob" });
+  await page.stop(second, "SIGINT");
 });
 
 testProgram(

@@ -21,12 +21,9 @@ testProgram(
   async (page) => {
     const node = await page.node();
     const held = await node.lock("invoices").acquire();
-    if (page.language !== "js") {
-      // Node's program has no handler for SIGTERM.
-      const stopped = await page.start();
-      await untilWaiting(node, 1);
-      await page.stop(stopped);
-    }
+    const stopped = await page.start();
+    await untilWaiting(node, 1);
+    await page.stop(stopped);
     const both = await Promise.all([page.start(), page.start()]);
     await untilWaiting(node, 2);
     await held.release();

@@ -128,6 +128,7 @@ urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False
       "import hedgerow": "import hedgerow, os",
       "http://127.0.0.1:9090": url,
       "with hedgerow.attach": "def start():\n    node = hedgerow.attach",
+      "close_on_signal=True": "",
       " as node:": "",
       "node.wait_closed()": 'os.write(1, b"attached\\n")',
       "node.address": "str(os.getpid())",

@@ -54,6 +54,7 @@ const KUBERNETES = [
   ...inFolder("interop", "kube-apiserver", "kubernetes"),
   ...inFolder("process", "dockerfile", "gateway", "image"),
   "test/repo/docs/deploy.test.ts",
+  ...inFolder("repo/docs", "without-kubernetes/*"),
 ];
 const RELEASE_FILES = ["test/release/release.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
@@ -261,7 +262,16 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   kubernetes: {
     files: KUBERNETES,
     lanes: 2,
-    needs: ["kubectl-validate", "envoy", "buildah", ...CLUSTER_NEEDS],
+    needs: [
+      "kubectl-validate",
+      "envoy",
+      "buildah",
+      "docker-compose",
+      "python-venv",
+      "strace",
+      "systemd-analyze",
+      ...CLUSTER_NEEDS,
+    ],
   },
   frameworks: { files: FRAMEWORKS, lanes: 2, needs: ["redis", "python-client", ...CLUSTER_NEEDS] },
   release: {

@@ -8,7 +8,7 @@ import { until } from "../kit/wait.ts";
 
 /**
  * Runs "$@" as process 1 and as the base's user, who cannot get more rights. The root is read-only, except for the data
- * folder. The network is this machine's. The mounts end with the process.
+ * folder. The network is that of the caller. The mounts end with the process.
  */
 const RUN = `
 root=$1 data=$2
@@ -52,6 +52,8 @@ export interface ContainerOptions {
   readonly data: string;
   /** Added to the base's variables. */
   readonly env?: Readonly<Record<string, string>>;
+  /** A command that runs its arguments in another network. */
+  readonly within?: readonly string[];
 }
 
 export interface Ended {
@@ -66,9 +68,10 @@ export class Container implements AsyncDisposable {
   readonly #outer: Bun.Subprocess<"ignore", "pipe", "pipe">;
 
   constructor(options: ContainerOptions, args: readonly string[]) {
-    const { root, data, env } = options;
+    const { root, data, env, within = [] } = options;
     const script = ["sh", "-c", RUN, "sh", root, data, "/hedgerow", ...args];
-    this.#outer = Bun.spawn(["unshare", "--mount", "--propagation", "private", ...script], {
+    const ownMounts = ["unshare", "--mount", "--propagation", "private"];
+    this.#outer = Bun.spawn([...within, ...ownMounts, ...script], {
       env: { ...BASE_ENV, ...env },
       stdin: "ignore",
       stdout: "pipe",

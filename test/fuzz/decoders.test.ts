@@ -69,6 +69,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "router/http2/older-peer-stream.ts": "decodes fields that another node's router has encoded",
   "router/key-source.ts": "flags.test.ts",
   "router/request-keys.ts": "http1.test.ts",
+  "testing/find-command.ts": "reads package.json files of the user, and skips an invalid one",
   "tls/authority.ts": "rows-node.test.ts",
   "peers/older-releases/batch-wire.ts": "peer-wire.test.ts",
   "portable/message-data.ts":

@@ -208,7 +208,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 5_000,
       why: "A node may have to find a new leader first. After that it counts as hanging.",
       typescript: "claim-calls.ts RESPONSE_MS",
-      python: "_claims.py _RESPONSE_TIMEOUT",
+      python: "_grant_requests.py RESPONSE_TIMEOUT",
       go: "responseTimeout",
     },
     {

@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from hedgerow import Cluster
-from hedgerow._schedule import local_time_zone
+from hedgerow._schedules import local_time_zone
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from datetime import timedelta
 Seconds = float | timedelta
 
 _MAX_SECONDS = 3650 * 86_400
+"""Ten years. A longer time is probably in another unit."""
 
 
 def check_type(kind: type, **arguments: object) -> None:

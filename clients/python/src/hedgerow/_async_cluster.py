@@ -7,14 +7,11 @@ from contextlib import asynccontextmanager
 from typing import Self
 from zoneinfo import ZoneInfo
 
-from protobuf.wkt import Duration
-
 from ._arguments import (
     Seconds,
     bytes_of,
     check_background,
     check_callable,
-    check_count,
     check_optional_callable,
     check_text,
     check_type,
@@ -25,18 +22,19 @@ from ._broadcast import collect_replies
 from ._callbacks import with_blocking_warning
 from ._calls import Calls
 from ._claim import Claim
-from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
-from ._close_on_signal import ClosingClient, add_client, remove_client
+from ._claims import DEFAULT_LEASE, Claims
+from ._close_on_signal import ClosingClient, add_async_client, remove_client
 from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
 from ._errors import FencedError, HedgerowError
 from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._grant_requests import lease_ms_of
 from ._mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
 from ._mirror_callbacks import MirrorCallbacks
 from ._pages import async_pages, extend_history, history_request
 from ._retried_task import FailureCounts
-from ._schedule import Schedule, zone_name_of
+from ._schedules import Schedules, build_run_request
 from ._service import Request, Response, Service
 from ._single_use import async_single_use
 from ._tasks import Background, BackgroundGroup
@@ -62,9 +60,7 @@ from ._while_locked import WhileLocked
 from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
 _TASK_STOP_TIMEOUT = 1
-"""Seconds that `close` waits for background work that holds no lock."""
-_DECLARATION_SHARE = 0.2
-"""Share of the client's timeout for which `schedule` waits for a silent node."""
+"""Seconds that `close` waits for background work that holds no lock. No other process depends on that work."""
 
 
 def connect_async(
@@ -103,8 +99,8 @@ class AsyncCluster:
     """A client of a cluster. Its locks, permits and ephemeral keys last until it closes, even if nodes stop.
 
     It checks the arguments, and passes each call to its part: `Calls` repeats requests, `Claims` acquires locks and
-    permits, and the groups run tasks, schedules and mirrors. Times are seconds or a timedelta. `Cluster` lists the
-    errors of all calls.
+    permits, `Schedules` runs jobs, and the groups run tasks and mirrors. Times are seconds or a timedelta. `Cluster`
+    lists the errors of all calls.
     """
 
     def __init__(self, calls: Calls, on_ephemeral_lost: Callable[[], object] | None) -> None:
@@ -113,14 +109,11 @@ class AsyncCluster:
         self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
         self._task_failures = FailureCounts()
-        self._schedules = BackgroundGroup()
-        self._last_schedule: Schedule | None = None
-        """The schedule that `schedule` has returned last."""
+        self._schedules = Schedules(calls)
         self._support = BackgroundGroup()
         """Mirrors and the report of lost ephemeral keys. They stop last, since tasks and jobs may need them."""
         self._ephemeral_lock = EphemeralLock(self._claims, self._support, on_ephemeral_lost)
         self._closing: asyncio.Task[None] | None = None
-        self._longest_grace = 0.0
         self._signalled: ClosingClient | None = None
         """Set with `close_on_signal`."""
 
@@ -408,36 +401,8 @@ class AsyncCluster:
         Example:
             await cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
         """
-        time_zone = zone_name_of(time_zone)
-        check_text(name=name, cron=cron, time_zone=time_zone)
-        check_callable(job=job)
-        check_count(0, retries=retries)
-        check_count(1, attempts=attempts)
-        check_type(bool, catch_up=catch_up)
-        request = pb.AcquireRunRequest(
-            name=name,
-            cron=cron,
-            time_zone=time_zone,
-            attempts=attempts,
-            retries=retries,
-            timeout=None if timeout is None else Duration.from_seconds(seconds_of("timeout", timeout)),
-            catch_up=catch_up,
-            worker=worker_name(),
-        )
-        job = with_blocking_warning(f"the job of schedule {name!r}", job)
-        grace = seconds_of("grace", grace, 0)
-        self._longest_grace = max(self._longest_grace, grace)
-        schedule = Schedule(self._calls, request, job, grace)
-        background = self._schedules.start(schedule.run)
-        # A program with many schedules waits only once in an outage.
-        is_outage = self._last_schedule is not None and self._last_schedule.awaits_node
-        try:
-            await schedule.declaration(0 if is_outage else self._calls.timeout * _DECLARATION_SHARE)
-        except BaseException:
-            background.stop()
-            raise
-        self._last_schedule = schedule
-        return background
+        request = build_run_request(name, cron, time_zone, timeout, retries, attempts, catch_up)
+        return await self._schedules.start(request, job, grace)
 
     async def schedules(self, *, timeout: Seconds | None = None) -> builtins.list[ScheduleInfo]:
         """Returns the schedules of the cluster, sorted by name.
@@ -583,7 +548,7 @@ class AsyncCluster:
 
     async def _close(self) -> None:
         self._tasks.stop()
-        await self._schedules.close(None)  # a job may use locks until its grace is over
+        await self._schedules.close()  # a job may use locks until its grace is over
         await self._claims.end_work()
         await asyncio.gather(self._tasks.close(_TASK_STOP_TIMEOUT), self._support.close(_TASK_STOP_TIMEOUT))
         await self._claims.close()
@@ -592,25 +557,7 @@ class AsyncCluster:
             remove_client(self._signalled)
 
     def _close_on_signal(self) -> None:
-        async def close() -> None:
-            try:
-                await self.close()
-            except asyncio.CancelledError:  # the main coroutine has ended first, and `asyncio.run` cancels all tasks
-                await self._close()
-                raise
-
-        def start_close() -> None:
-            if loop.is_running():
-                asyncio.run_coroutine_threadsafe(close(), loop)
-            else:
-                remove_client(client)
-
-        try:
-            loop = asyncio.get_running_loop()
-        except RuntimeError:
-            raise RuntimeError("close_on_signal needs the client's loop: create the client in a coroutine") from None
-        self._signalled = client = ClosingClient(start_close, lambda: self._longest_grace)
-        add_client(client)
+        self._signalled = add_async_client(self.close, self._close, lambda: self._schedules.longest_grace)
 
     @asynccontextmanager
     async def _holding(self, claim: Claim) -> AsyncIterator[Claim]:

@@ -9,14 +9,16 @@ import pyqwest
 
 from ._clock import now
 from ._envelopes import END_OF_STREAM, envelope_of, take_envelope
-from ._errors import closed_error, is_outcome_unknown
+from ._errors import closed_error
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._queued_call import Outcome, QueuedCall
+from ._retry_rules import is_outcome_unknown
 from ._service import STREAM_TYPE, Service
 from ._timers import Timer
 from ._wire_errors import batched_error, connection_error, end_of_stream_error, interrupted_error, response_error
 
 _REFUSAL_CODES = ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
+"""Before a first result, these errors concern the batch, not its calls. The calls then go singly."""
 _REFUSAL_STATUSES = frozenset({*range(300, 499), 501}) - {408, 429}
 """HTTP statuses with which a proxy declines a request, without starting it."""
 

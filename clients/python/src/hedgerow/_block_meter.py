@@ -8,11 +8,13 @@ from ._errors import HedgerowError
 from ._timers import Timer
 
 _TICK_INTERVAL = 0.25
+"""Seconds. A block counts from the tick that it delays, so up to this much of it is missed."""
 _MIN_BLOCK = 0.05
-"""Seconds by which a tick must be late to count."""
+"""Seconds by which a tick must be late to count. A busy loop's timers are late by less."""
 _MAX_BLOCKS = 32
+"""Number of blocks that are kept. Ticks find at most that many in 8 seconds, which is most of a default lease."""
 _MIN_CAUSE = 0.5
-"""Minimum seconds of blocks that explain a failure."""
+"""Minimum seconds of blocks that explain a failure. Below that, the node or the network is the likelier cause."""
 _MAX_READ_TIME = 1
 """Seconds within which the process reads the responses that have arrived during a block."""
 _FIX = (

@@ -1,4 +1,8 @@
-"""Decides when calls share a request. src/client/DESIGN.md has the rules."""
+"""Decides when calls share a request.
+
+A call leaves at once while fewer than two requests are in flight. Otherwise it queues, and the whole queue leaves as a
+batch when a request ends or is late. "Shared requests" in src/client/DESIGN.md has all rules.
+"""
 
 import asyncio
 import math
@@ -15,15 +19,19 @@ from ._timers import Timer
 from ._wire_errors import connection_error, not_sent_error
 
 LATE_AFTER = 0.02
-"""Seconds after which a request no longer counts as in flight. Also the maximum time of a call in the queue."""
+"""Seconds after which a request no longer counts as in flight. Also the maximum time of a call in the queue.
+It is longer than a usual commit, and bounds the delay behind a slow request."""
 
 _MAX_IN_FLIGHT = 2
+"""The node works on one request while the next travels. More would make the batches smaller."""
 _MAX_BATCH_CALLS = 256
+"""The cost of the request is then negligible, and one failure hits few calls."""
 _MAX_BATCH_BYTES = 256 * 1024
+"""Well below the 1 MiB that nginx accepts by default."""
 _CALL_OVERHEAD = 40
-"""Maximum bytes that a batch adds to a call, without its trace context."""
+"""Maximum bytes that a batch adds to a call: the method's name, the timeout and tags, but no trace context."""
 _UNSUPPORTED_PAUSE = 60
-"""Seconds without batches after the address has refused one."""
+"""Seconds without batches after a refused one. An older node gets few of them, and its update is noticed soon."""
 
 
 class CallQueue:

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import ParamSpec, TypeVar
 
-from ._claim import logger
 from ._errors import HedgerowError, closed_error
+from ._log import logger
 from ._program_exit import ends_program
 from ._signal import Signal, interrupted_by, signals_set_by
 from ._timers import wait_all
@@ -22,7 +22,7 @@ _Arguments = ParamSpec("_Arguments")
 _Result = TypeVar("_Result")
 
 _BLOCKING_WARNING_AFTER = 1
-"""Seconds for which a plain function may block the loop without a warning."""
+"""Seconds for which a plain function may block the loop without a warning. Two can cost a process its grants."""
 _INTERRUPTION_CODES = ("canceled", "stopped", "claim_lost", "fenced", "outcome_unknown")
 """Codes of calls that fail because their task was stopped, or its lock was lost."""
 

@@ -12,21 +12,20 @@ from ._arguments import Seconds, seconds_of
 from ._block_meter import BlockMeter
 from ._clock import backoff, now
 from ._connection import Connection, Method
-from ._errors import (
-    HedgerowError,
+from ._errors import HedgerowError, closed_error
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._log_time import LogTime
+from ._loop_thread import LoopThread
+from ._older import uncomparable_version_error
+from ._queued_call import grace_of
+from ._retry_rules import (
     Idempotency,
-    closed_error,
     error_after_unknown_outcome,
     is_outcome_unknown,
     is_permanent_refusal,
     is_transient,
     may_repeat,
 )
-from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._log_time import LogTime
-from ._loop_thread import LoopThread
-from ._older import uncomparable_version_error
-from ._queued_call import grace_of
 from ._service import Request, Response, Service
 from ._signal import Signal, interrupted_by
 from ._timers import sleep
@@ -40,7 +39,7 @@ _MIN_RETRY = 0.05
 _MIN_RETRY_AFTER_PAUSE = 0.25
 """Seconds. A retry gets at least as much time as the pause before it, up to this limit."""
 _DRAIN_TIMEOUT = 2
-"""Seconds that `close` waits for calls in progress."""
+"""Seconds that `close` waits for calls in progress. A healthy node responds, and a silent one delays it little."""
 _MAX_BLOCKING_ATTEMPT = 1.75
 """Maximum timeout of an attempt on the caller's thread. Ctrl-C and `close` cannot interrupt it, and wait up to 2 s."""
 _MAX_WRITE_ATTEMPT = 15
@@ -48,7 +47,10 @@ _MAX_WRITE_ATTEMPT = 15
 _MAX_EXPIRED_WRITES = 3
 """Maximum `expired` errors of one write. It gets a new `valid_until` only if all its attempts had no effect."""
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
-_MAX_TIMEOUT = 24 * 86_400
+MAX_DURATION = 24 * 86_400
+"""Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
+CLOSE_POLL = 0.01
+"""Seconds between two checks of a closing client. It polls, so the end of each call or claim needs no notification."""
 
 
 class StreamReader(Protocol):
@@ -81,7 +83,7 @@ class Calls:
     """All calls of a client. They share one current address."""
 
     def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
-        self.timeout = seconds_of("timeout", timeout, maximum=_MAX_TIMEOUT)
+        self.timeout = seconds_of("timeout", timeout, maximum=MAX_DURATION)
         self.closed = Signal()
         self.blocks = BlockMeter()
         self.watches = weakref.WeakSet[StreamReader]()
@@ -136,7 +138,7 @@ class Calls:
             self._in_progress.discard(call)
 
     def timeout_of(self, given: Seconds | None) -> float:
-        return self.timeout if given is None else seconds_of("timeout", given, maximum=_MAX_TIMEOUT)
+        return self.timeout if given is None else seconds_of("timeout", given, maximum=MAX_DURATION)
 
     async def attempt(self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float) -> Response:
         """Calls the current address once. Fails over to the next address after a transient error."""
@@ -170,7 +172,7 @@ class Calls:
     async def close(self) -> None:
         deadline = now() + _DRAIN_TIMEOUT
         while self._in_progress and now() < deadline:
-            await sleep(0.01)
+            await sleep(CLOSE_POLL)
         self.closed.abort(closed_error())
         self.blocks.stop()
         await asyncio.gather(*(watch._close_stream() for watch in self.watches))

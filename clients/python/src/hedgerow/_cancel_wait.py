@@ -10,7 +10,7 @@ from ._service import Response, Service
 from ._timers import result_within
 
 CANCELED_OPEN = 1
-"""Maximum seconds for which a canceled request stays open."""
+"""Maximum seconds for which a canceled request stays open. A grant may be on its way, and must be released."""
 
 
 async def cancel_wait(calls: Calls, wait_id: str, request: asyncio.Task[Response]) -> Response:

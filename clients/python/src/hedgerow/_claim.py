@@ -1,7 +1,6 @@
 """Tracks and renews the lease of one lock, permit or attempt."""
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
@@ -10,15 +9,22 @@ from protobuf.wkt import Duration
 from ._block_meter import BlockMeter, is_caused_by_block
 from ._clock import now
 from ._errors import HedgerowError
+from ._log import logger
 from ._signal import Signal, interrupted_by
 from ._threads import native_lock
 from ._timers import Timer
 
-logger = logging.getLogger("hedgerow")
-
 _NOT_RENEWED = "not renewed in time"
 _RELEASE_TIMEOUT = 5
+"""Seconds. After half a default lease, a release would save the waiters little."""
 _LOST_RELEASE_TIMEOUT = 0.5
+"""Seconds for the release of a lost claim. It has probably ended, and the node may be gone."""
+_RENEWAL_SHARE = 1 / 8
+"""Share of the lease after which it is renewed. The claim then outlasts an outage of most of its lease."""
+_RETRY_SHARE = 1 / 32
+"""Share of the lease between two renewals while none succeeds. So even a short return of the node saves the claim."""
+_RENEWAL_TIMEOUT_SHARE = 1 / 4
+"""Share of the lease for one renewal. A silent node then leaves time for the next addresses."""
 _MIN_RENEWAL_INTERVAL = 0.01
 """Minimum seconds between two renewals. Also the minimum timeout of a renewal."""
 _MAX_TICK_INTERVAL = 1
@@ -51,14 +57,15 @@ class Claim:
         self._lease = grant.lease.to_seconds() if grant.lease else 0.0
         self._expiry_reason = _NOT_RENEWED
         self._confirmed = asyncio.Event()
+        """Set when the work may start: at once after a quick grant, else after the first renewal."""
         self._deadline_lock = native_lock()  # an expiry that a thread has seen must not be revived
         self._renewals: set[asyncio.Task[None]] = set()
         self._releasing: asyncio.Task[None] | None = None
         self._is_left_to_expire = False
         self._retry_at = sent_at
-        if now() < sent_at + self._lease / 8:
+        if now() < sent_at + self._lease * _RENEWAL_SHARE:
             self._confirmed.set()
-            self._deadline, self._renew_at = sent_at + self._lease, sent_at + self._lease / 8
+            self._deadline, self._renew_at = sent_at + self._lease, sent_at + self._lease * _RENEWAL_SHARE
         else:  # until a renewal succeeds, the deadline only limits the wait for it
             self._deadline, self._renew_at = now() + self._lease, now()
         self._timer: asyncio.Handle | Timer = asyncio.get_running_loop().call_soon(self._tick)
@@ -118,7 +125,7 @@ class Claim:
             self.lose(self._expiry_reason)
             return
         if time >= max(self._renew_at, self._retry_at):
-            self._retry_at = time + max(self._lease / 32, _MIN_RENEWAL_INTERVAL)
+            self._retry_at = time + max(self._lease * _RETRY_SHARE, _MIN_RENEWAL_INTERVAL)
             renewal = asyncio.create_task(self._renew())
             self._renewals.add(renewal)
             renewal.add_done_callback(self._renewals.discard)
@@ -128,7 +135,7 @@ class Claim:
     async def _renew(self) -> None:
         sent_at = now()
         try:
-            lease = await self._grant.renew(max(self._lease / 4, _MIN_RENEWAL_INTERVAL))
+            lease = await self._grant.renew(max(self._lease * _RENEWAL_TIMEOUT_SHARE, _MIN_RENEWAL_INTERVAL))
         except HedgerowError as error:
             if error.code == "claim_lost":
                 self.lose(error.message.rpartition(" is lost: ")[2])
@@ -141,7 +148,7 @@ class Claim:
             self._lease = lease.to_seconds()
             deadline = sent_at + self._lease
             self._deadline = max(self._deadline, deadline) if self._confirmed.is_set() else deadline
-        self._renew_at = now() + self._lease / 8
+        self._renew_at = now() + self._lease * _RENEWAL_SHARE
         self._blocks.watch(self._deadline)
         self._confirmed.set()
 

@@ -11,18 +11,18 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from types import FrameType, TracebackType
 from typing import Literal, NoReturn
 
-from ._claim import logger
 from ._clock import now
 from ._errors import ClaimLostError, StoppedError
 from ._fork import is_forked
-from ._threads import hide_in_greenlets, start_native_thread
+from ._log import logger
+from ._threads import hide_in_greenlets, start_native_thread, work_starter
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
 _INTERRUPTIONS = (StoppedError, ClaimLostError)
@@ -53,7 +53,38 @@ _exit: "_ProcessExit | None" = None
 """None until a signal arrives for which the program has no handler of its own."""
 
 
-def add_client(client: ClosingClient) -> None:
+def add_blocking_client(close: Callable[[], None], longest_grace: Callable[[], float]) -> ClosingClient:
+    """A signal runs `close` on a new thread."""
+    return _add_client(ClosingClient(lambda: work_starter()(close), longest_grace))
+
+
+def add_async_client(
+    close: Callable[[], Awaitable[None]], close_again: Callable[[], Awaitable[None]], longest_grace: Callable[[], float]
+) -> ClosingClient:
+    """A signal runs `close` on the loop that runs now. `close_again` repeats its steps after their cancellation."""
+
+    async def close_completely() -> None:
+        try:
+            await close()
+        except asyncio.CancelledError:  # the main coroutine has ended first, and `asyncio.run` cancels all tasks
+            await close_again()
+            raise
+
+    def start_close() -> None:
+        if loop.is_running():
+            asyncio.run_coroutine_threadsafe(close_completely(), loop)
+        else:
+            remove_client(client)
+
+    try:
+        loop = asyncio.get_running_loop()
+    except RuntimeError:
+        raise RuntimeError("close_on_signal needs the client's loop: create the client in a coroutine") from None
+    client = ClosingClient(start_close, longest_grace)
+    return _add_client(client)
+
+
+def _add_client(client: ClosingClient) -> ClosingClient:
     """Installs the handlers. An ignored signal stays ignored, as SIGINT is in a shell's background job."""
     fix = "omit it, and call close() when the program stops"
     handlers = {number: signal.getsignal(number) for number in _SIGNALS}
@@ -66,6 +97,7 @@ def add_client(client: ClosingClient) -> None:
     except ValueError:
         raise RuntimeError(f"close_on_signal works only on the main thread: connect there, or {fix}") from None
     _open_clients.add(client)
+    return client
 
 
 def remove_client(client: ClosingClient) -> None:

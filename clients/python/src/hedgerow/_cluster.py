@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
 from ._claims import DEFAULT_LEASE
-from ._close_on_signal import ClosingClient, add_client, remove_client
+from ._close_on_signal import ClosingClient, add_blocking_client, remove_client
 from ._connection import File, Method, Token
 from ._errors import FencedError, HedgerowError
 from ._fork import is_forked
@@ -159,8 +159,7 @@ class Cluster:
         self._signalled: ClosingClient | None = None
         """Set with `close_on_signal`."""
         if close_on_signal:
-            self._signalled = ClosingClient(lambda: work_starter()(self._close), lambda: cluster._longest_grace)
-            add_client(self._signalled)
+            self._signalled = add_blocking_client(self._close, lambda: cluster._schedules.longest_grace)
         atexit.register(self._close)
 
     def __enter__(self) -> Self:

@@ -6,9 +6,10 @@ from collections.abc import Callable
 from functools import partial
 
 from ._callbacks import with_blocking_warning
-from ._claim import Claim, logger
+from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims
 from ._errors import HedgerowError
+from ._log import logger
 from ._retried_task import RetriedTask
 from ._signal import Signal, any_signal
 from ._tasks import BackgroundGroup

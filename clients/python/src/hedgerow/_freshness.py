@@ -4,7 +4,7 @@ from ._clock import now
 from ._older import UNTIMED_FRESHNESS
 
 MAX_LAG = 5
-"""Maximum age of a synced mirror's copy, in seconds."""
+"""Maximum age of a synced mirror's copy, in seconds. Its stream has a heartbeat every 2, and one may be late."""
 _MAX_CLOCK_RATE = 1.01
 """Maximum rate of the client's clock, relative to a node's."""
 

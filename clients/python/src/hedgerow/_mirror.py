@@ -8,11 +8,11 @@ from contextlib import aclosing, suppress
 from typing import Self
 
 from ._calls import Calls
-from ._claim import logger
 from ._clock import backoff, now
 from ._errors import HedgerowError
 from ._fork import check_process
 from ._freshness import MAX_LAG
+from ._log import logger
 from ._mirror_callbacks import MirrorCallbacks
 from ._signal import Signal, interrupted_by
 from ._tasks import BackgroundGroup
@@ -25,6 +25,7 @@ FIRST_COPY_TIMEOUT = 30
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5
 """Seconds before a failed watch starts again. Each start may cost the node a whole snapshot."""
 _MAX_PREFIX_BYTES = 4096
+"""The nodes' limit for a prefix."""
 
 
 class Mirror(Mapping[str, Entry]):

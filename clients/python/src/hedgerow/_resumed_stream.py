@@ -6,10 +6,11 @@ from contextlib import aclosing
 from typing import Generic
 
 from ._calls import Calls
-from ._claim import logger
 from ._clock import now
 from ._connection import Connection, Method
-from ._errors import HedgerowError, is_transient
+from ._errors import HedgerowError
+from ._log import logger
+from ._retry_rules import is_transient
 from ._service import Request, Response
 from ._timers import sleep
 

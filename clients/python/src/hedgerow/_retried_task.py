@@ -17,9 +17,9 @@ FailureCounts = Counter[TaskKind]
 _FIRST_PAUSE, _LONGEST_PAUSE = 1, 60
 """Seconds before a failed task runs again. A task that always fails then logs about once a minute."""
 _KEEPS_FAILING_FROM = 5
-"""Number of failures in a row, under one claim, from which a task keeps failing."""
+"""Failures in a row, under one claim. Their pauses last up to 15 seconds, so a short fault causes no hand-over."""
 _STABLE_AFTER = 60
-"""Seconds after which an attempt resets the count of failures, and the back-off."""
+"""Seconds after which an attempt resets the count of failures, and the back-off. A later fault is a new one."""
 
 
 class RetriedTask:

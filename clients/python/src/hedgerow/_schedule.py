@@ -6,50 +6,33 @@ import uuid
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial
-from zoneinfo import ZoneInfo
 
 from protobuf.wkt import Duration
 
 from ._callbacks import Callback, is_interruption, log_failure
 from ._calls import Calls
 from ._cancel_wait import cancel_wait
-from ._claim import Claim, Grant, logger
+from ._claim import Claim, Grant
 from ._clock import backoff, now
-from ._errors import HedgerowError, is_transient, message_of
+from ._errors import HedgerowError, message_of
 from ._from_wire import time_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._log import WARNING_INTERVAL, logger
+from ._retry_rules import is_transient
 from ._service import Service
 from ._signal import Signal, any_signal, interrupted_by
 from ._tasks import pause
 from ._timers import Timer, wait_all
 from ._types import Run
-from ._zone import process_zone
 
 _REQUEST_TIMEOUT = 25
 """Timeout of a request for an attempt. Proxies end idle requests after 30 seconds or more."""
 _JOB_STOP_TIMEOUT = 5
-"""Seconds after which an attempt ends although its job ignores the signal."""
-_WARNING_INTERVAL = 30
-
-
-def zone_name_of(time_zone: str | ZoneInfo | None) -> str:
-    """The IANA name of a schedule's zone. The default is the zone of the process."""
-    if time_zone is None:
-        return local_time_zone()
-    name = time_zone.key if isinstance(time_zone, ZoneInfo) else time_zone
-    if not isinstance(name, str):  # as a fixed offset, or a ZoneInfo from a file
-        fix = 'pass a name such as "Europe/Berlin" or "UTC", or its ZoneInfo'
-        raise TypeError(f"time_zone is {type(time_zone).__name__}, without an IANA name: {fix}")
-    return name
-
-
-def local_time_zone() -> str:
-    """The IANA name of the process's zone. A process whose zone has no name uses UTC, with a warning."""
-    zone = process_zone()
-    if zone is None:
-        fix = "pass time_zone, or set TZ to a name such as Europe/Berlin"
-        logger.warning("the time zone of this process has no IANA name, so the schedule uses UTC: %s", fix)
-    return zone or "UTC"
+"""Seconds after which an attempt ends although its job ignores the signal. A closing client gives all work as much."""
+_FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 2
+"""Seconds after a refused request. The job should run soon after an operator has removed the cause."""
+_MAX_ERROR_LENGTH = 1000
+"""Maximum characters of a job's error. The schedule's history stores it with each run."""
 
 
 class Schedule:
@@ -103,14 +86,7 @@ class Schedule:
             except HedgerowError as error:
                 if stopping.is_set() or not (is_transient(error) or self._settled.done()):
                     raise
-                delay = self._calls.retry_delay(error, failures)
-                if not is_transient(error) or math.isinf(delay):
-                    self.awaits_node, delay = False, backoff(failures, 1, 2)
-                    self._warn(error)
-                elif delay > 0 and (self.awaits_node or now() > responded_at + _REQUEST_TIMEOUT):
-                    self._warn(error)
-                if delay > 0:  # each address has failed
-                    self._settle()
+                delay = self._delay_after(error, failures, responded_at)
                 failures += 1
                 await pause(delay, stopping)
                 continue
@@ -122,6 +98,18 @@ class Schedule:
                 await self._attempt(*started, stopping)
             failures, responded_at = 0, now()
 
+    def _delay_after(self, error: HedgerowError, failures: int, responded_at: float) -> float:
+        """Returns the seconds before the next request. Logs a refusal, and an outage that outlasts a request."""
+        delay = self._calls.retry_delay(error, failures)
+        if not is_transient(error) or math.isinf(delay):
+            self.awaits_node, delay = False, backoff(failures, _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE)
+            self._warn(error)
+        elif delay > 0 and (self.awaits_node or now() > responded_at + _REQUEST_TIMEOUT):
+            self._warn(error)
+        if delay > 0:  # each address has failed
+            self._settle()
+        return delay
+
     def _settle(self) -> None:
         if not self._settled.done():
             self._settled.set_result(None)
@@ -129,7 +117,7 @@ class Schedule:
     def _warn(self, error: HedgerowError) -> None:
         """A new refusal is logged at once, also directly after the warning of an outage."""
         if now() >= self._warn_at or (not is_transient(error) and error.code != self._warned_code):
-            self._warn_at, self._warned_code = now() + _WARNING_INTERVAL, error.code
+            self._warn_at, self._warned_code = now() + WARNING_INTERVAL, error.code
             logger.warning("%s cannot run, and tries again: %s", self._what, error)
 
     async def _request_attempt(self, stopping: Signal) -> None:
@@ -172,7 +160,7 @@ class Schedule:
                     outcome, problem = await self._run_job(run, stop, stopping)
                 finally:  # work that the job has left behind must stop before the next attempt can start
                     stop.abort(HedgerowError("canceled", "the job has ended"))
-            request = pb.FinishRunRequest(name=name, token=token, outcome=outcome, error=problem[:1000])
+            request = pb.FinishRunRequest(name=name, token=token, outcome=outcome, error=problem[:_MAX_ERROR_LENGTH])
             await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
         except HedgerowError as error:
             logger.error("the outcome of %s is not recorded: %s", what, error)

@@ -17,6 +17,7 @@ from ._service import Response, Service, encode
 from ._wire_errors import interrupted_error, not_sent_error
 
 _MAX_CALL_BYTES = 64 * 1024
+"""A larger call gains little from sharing, and would delay the small ones."""
 _TRACE_HEADERS = frozenset({"traceparent", "tracestate"})
 _NO_WAIT = Duration()
 _NO_TRACE: Mapping[str, str] = {}

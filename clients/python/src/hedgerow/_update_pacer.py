@@ -9,7 +9,7 @@ _REST_RATIO_ALONE, _REST_RATIO_CONTENDED = 0.1, 3
 _MIN_PAUSE, _MAX_PAUSE = 0.1, 0.2
 """Rest is taken in pauses that are long enough for a slower process's back-off, read and write."""
 _CONTENDED = 2
-"""Seconds for which a key counts as contended after another process has written it."""
+"""Seconds for which a key counts as contended after another process's write. They span many rests."""
 
 
 class _LastWrite(NamedTuple):

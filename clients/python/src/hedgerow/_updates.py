@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster
 
 _INITIAL_BACKOFF, _MAX_BACKOFF = 0.004, 0.1
-"""Seconds of the pauses after conflicts."""
+"""Seconds of the pauses after conflicts. The first covers a commit, and the longest fits into the winner's rest."""
 _RESERVED_SHARE = 0.1
 """Share of the timeout in which no read begins. A write that the deadline interrupts has an unknown outcome."""
 _MAX_PAUSE_SHARE = 0.1

@@ -7,11 +7,12 @@ from contextlib import aclosing, nullcontext
 from typing import Generic, Self, TypeVar
 
 from ._calls import Calls
-from ._errors import HedgerowError, is_transient
+from ._errors import HedgerowError
 from ._freshness import StreamFreshness
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._resumed_stream import ResumedStream
+from ._retry_rules import is_transient
 from ._service import Service
 from ._signal import Signal, ThreadSignal, any_signal, interrupted_by, polling
 from ._types import Batch, Entry

@@ -5,10 +5,11 @@ import math
 from collections.abc import Callable
 
 from ._arguments import Seconds
-from ._claim import Claim, logger
+from ._claim import Claim
 from ._claims import Claims
 from ._clock import backoff, now
 from ._errors import HedgerowError
+from ._log import logger
 from ._retried_task import FailureCounts, RetriedTask
 from ._signal import Signal, any_signal, interrupted_by
 from ._tasks import pause
@@ -17,7 +18,7 @@ from ._types import Held
 _FIRST_PAUSE, _LONGEST_PAUSE = 1, 10
 """Seconds after a failed acquisition. That call has made its own quick retries already."""
 _YIELD_INTERVAL = 300
-"""Minimum seconds between two releases by a task that keeps failing."""
+"""Minimum seconds between two releases by a failing task. The lock must not circle if it fails in all processes."""
 
 
 class WhileLocked:

@@ -11,9 +11,9 @@ from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_text, check_type, seconds_of, texts_of
 from ._connection import Method
-from ._errors import Idempotency
 from ._fork import check_process
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._retry_rules import Idempotency
 from ._service import Service
 from ._types import Fence, Value
 

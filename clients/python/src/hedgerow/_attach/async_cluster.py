@@ -28,6 +28,7 @@ from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
 HandlerReply = bytes | str | None
 
 _DEFAULT_ATTACH_TIMEOUT = 60
+"""Seconds. The node starts beside the process, and may first wait for its database."""
 _KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROADCAST, "on_key": pb.DeliveryKind.KEY}
 
 

@@ -8,8 +8,9 @@ from typing import Any, Protocol
 from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
 from .._clock import backoff, now
 from .._connection import Connection
-from .._errors import HedgerowError, is_outcome_unknown
+from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._retry_rules import is_outcome_unknown
 from .._service import Service
 from .._signal import Signal
 from .._timers import sleep, time_limit
@@ -19,7 +20,9 @@ from .result_sender import ResultSender
 from .socket_shortcut import SocketShortcut
 
 ENDING_CODES = ("claim_lost", "wrong_node")
+"""The node no longer knows the attachment, or another node has responded. The process must attach again."""
 _MIN_RENEWAL_INTERVAL = 0.01
+"""Seconds. A lease that is almost over must not cause a busy loop."""
 
 
 class AttachmentListener(Protocol):
@@ -127,7 +130,9 @@ class Attachment:
         try:
             response = await self._calls.attempt(Service.renew_attachment, request, self.lease / 2)
         except HedgerowError as error:
-            if error.code in ENDING_CODES or (error.code != "conflict" and request.sequence > self.grants.applied):
+            # A later renewal has overtaken this one: at the node for `conflict`, else on the way back.
+            is_outdated = error.code == "conflict" or request.sequence <= self.grants.applied
+            if error.code in ENDING_CODES or not is_outdated:
                 self.renew_soon()
                 self._on_error(error)
             return

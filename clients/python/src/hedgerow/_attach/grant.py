@@ -14,7 +14,7 @@ from .._timers import Timer
 LEADERSHIP = -1
 """The slot of the leadership. The slot of a shard is its number."""
 WORK_STOP_TIMEOUT = 1
-"""Maximum seconds for which a lost grant stays in use."""
+"""Maximum seconds for which a lost grant stays in use. Work that ignores its signal delays the next holder little."""
 NOT_RENEWED = "not renewed in time"
 
 

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Sequence
 from protobuf.wkt import Duration
 
 from .._block_meter import BlockMeter
-from .._claim import logger
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import logger
 from .._timers import Timer
 from .grant import LEADERSHIP, NOT_RENEWED, Grant, Lease
 

@@ -10,10 +10,10 @@ from typing import Any
 from opentelemetry import context, propagate
 
 from .._callbacks import is_interruption, log_failure
-from .._claim import logger
 from .._clock import now
 from .._errors import HedgerowError, message_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import logger
 from .._signal import Signal
 from .._timers import Timer
 from .attachment import Attachment
@@ -23,6 +23,7 @@ from .runners import NoThreadError
 from .types import KeyMessage, LeaderMessage, Message
 
 _MAX_FAILURE_LENGTH = 500
+"""Maximum characters of a handler's error for its sender. The log has the whole error."""
 
 _current: contextvars.ContextVar["HandlerCall"] = contextvars.ContextVar("hedgerow_handler_call")
 

@@ -1,50 +1,45 @@
 """The state of an attached process, across its attachments."""
 
 import asyncio
-from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
-from typing import Literal
 
 from .._callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
 from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
-from .._claim import logger
-from .._claims import worker_name
 from .._clock import backoff, now
 from .._connection import Connection
-from .._errors import HedgerowError, closed_error, is_transient
+from .._errors import HedgerowError, closed_error
+from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._retried_task import FailureCounts, RetriedTask
+from .._log import logger
+from .._retried_task import FailureCounts
+from .._retry_rules import is_transient
 from .._service import Service
-from .._signal import Signal, any_signal, interrupted_by
+from .._signal import Signal
 from .._tasks import Background, BackgroundGroup
 from .._timers import sleep
 from .._types import Member
+from .._worker_name import worker_name
 from .attachment import ENDING_CODES, Attachment, wait_for_event
 from .dispatcher import Dispatcher
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT, Grant
+from .grant_tasks import GrantTask, GrantTasks
 from .handler_call import Handler
 from .observers import Observers
 from .outage_log import OutageLog
 from .owned_notifier import OwnedNotifier
+from .roles import Role, Roles
 from .runners import HandlerRunner
 from .shards import shard_of
 from .types import OwnedChange
 
-Role = Literal["leads", "owns"]
-
 _ATTACH_TIMEOUT = 5
-"""Seconds for one call of Attach."""
+"""Seconds for one call of Attach. The node responds from its memory, so a silent one gets the next request soon."""
 _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 10
 """Seconds after a refused attachment, which only a change of the program or the node can correct."""
 _DRAIN_TIMEOUT = 0.5
-"""Seconds for which `close` waits for running handlers before it sets their `lost`."""
+"""Seconds that `close` gives running handlers before their `lost`. A planned stop then fails no quick message."""
 _DETACH_TIMEOUT = 2
-_HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {pb.DeliveryKind.SEND: "leads", pb.DeliveryKind.KEY: "owns"}
-_MISSING_ROLES: Mapping[Role, str] = {
-    "leads": "is_leader is false, since this process has no work for a leader: pass on_send, or call while_leader",
-    "owns": "owned returns None, since this process has no work for keys: pass on_key, or call observe_owned",
-}
+"""Seconds for the last results and Detach. After a failure the node only waits for the granted time."""
 
 
 class AttachedProcess:
@@ -63,27 +58,17 @@ class AttachedProcess:
         self.members: tuple[Member, ...] = ()
         self._calls = calls
         self._connection = connection
-        self._handlers = handlers
         self._on_gap = None if on_gap is None else with_blocking_warning("on_gap", on_gap)
-        self._failures = failures
-        self._earlier_failures = FailureCounts()
-        """The counts at the start of the newest attachment."""
-        self._leader_tasks: set[RetriedTask] = set()
+        self._roles = Roles(connection.address, handlers, self._renew_soon)
         self._dispatcher = Dispatcher(node, handlers, runner)
-        self._tasks = BackgroundGroup()
+        self._tasks = GrantTasks(self.grant_of, failures)
         self._observing = BackgroundGroup()
         self._gap_observers = Observers[None]("on_gap", self._observing, latest_only=True)
         self._member_observers = Observers[Sequence[Member]](
             "the observer of observe", self._observing, latest_only=True
         )
         self._owned_notifier = OwnedNotifier(self._observing, self._on_announced)
-        self._announced = asyncio.Event()
-        """Set and replaced when work may start under new grants."""
-        self._role_users = Counter(role for kind, role in _HANDLER_ROLES.items() if kind in handlers)
-        self._role_warnings = dict(_MISSING_ROLES)
         self._is_in_background = False
-        self._logged_roles: set[Role] = set()
-        """The roles that `check_supports` has logged as missing."""
         self._attachment: Attachment | None = None
         self._attaching: asyncio.Task[None] | None = None
         self._settled = asyncio.Event()
@@ -91,6 +76,7 @@ class AttachedProcess:
         self._refusal: HedgerowError | None = None
         """The error that has failed the first attachment."""
         self._may_handle = asyncio.Event()
+        """Set when the program has the client, which its handlers may need."""
         self._outages = OutageLog(connection.address)
         self._closed = Signal()
 
@@ -139,32 +125,23 @@ class AttachedProcess:
 
         Without an attachment it checks nothing. `_attach_once` then logs the error.
         """
-        if (attachment := self.attachment) is None or (error := self._role_error(attachment.node, role, what)) is None:
+        if (attachment := self.attachment) is None:
             return
-        if not self._is_in_background:
-            raise error
-        if role not in self._logged_roles:
-            self._logged_roles.add(role)
-            logger.warning("the node cannot give this process its work: %s", error)
-
-    def _role_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:
-        address = self._connection.address
-        if role == "leads" and not node.leader_lock:
-            return HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
-        if role == "owns" and not node.shards:
-            return HedgerowError("not_supported", f"{what} needs shards, and {address} has none: set its --shards")
-        return None
+        if error := self._roles.unsupported_error(attachment.node, role, what):
+            if not self._is_in_background:
+                raise error
+            self._roles.log_unsupported(role, error)
 
     def warn_without(self, role: Role) -> None:
-        """Warns once. Any thread may call it."""
-        if not self._role_users[role] and not self._closed.is_set() and (text := self._role_warnings.pop(role, None)):
-            logger.warning(text)
+        """Warns once if the process has no work for the role. Any thread may call it."""
+        if not self._closed.is_set():
+            self._roles.warn_if_unused(role)
 
-    def start_task(self, what: str, key: str | None, task: Callable[[Grant, Signal], object]) -> Background:
+    def start_task(self, what: str, key: str | None, task: GrantTask) -> Background:
         """Runs the task under each grant of a key, or for None under each term."""
         role: Role = "leads" if key is None else "owns"
         self.check_supports(role, "while_leader" if key is None else "while_owner")
-        return self._with_role(role, self._tasks.start(partial(self._run_task, what, key, task)))
+        return self._roles.add_user(role, self._tasks.start(what, key, task))
 
     def observe_owned(self, observer: Callable[[OwnedChange], object], *, initial: bool) -> Background:
         self.check_supports("owns", "observe_owned")
@@ -172,12 +149,16 @@ class AttachedProcess:
             background = self._owned_notifier.add(observer, attachment.grants.held(), attachment.node.shards)
         else:
             background = self._owned_notifier.add(observer, (), 0)
-        return self._with_role("owns", background)
+        return self._roles.add_user("owns", background)
 
     def observe_members(self, observer: Callable[[Sequence[Member]], object], *, initial: bool) -> Background:
         return self._member_observers.add(observer, self.members if initial and self.members else None)
 
     async def close(self) -> None:
+        """Lets quick handlers finish, gives up the grants, waits for their work, and detaches.
+
+        The renewals continue until the last step. They tell the node which grants are no longer in use.
+        """
         self._dispatcher.close()
         if not self._dispatcher.idle.is_set():
             await wait_for_event(self._dispatcher.idle, _DRAIN_TIMEOUT)
@@ -205,34 +186,17 @@ class AttachedProcess:
     def roles(self) -> pb.ProcessRoles:
         if self._closed.is_set() or self._attachment is None:
             return pb.ProcessRoles()
-        node = self._attachment.node
-        leads, owns = (
-            bool(self._role_users["leads"] and node.leader_lock),
-            bool(self._role_users["owns"] and node.shards),
-        )
-        handles_send = leads and pb.DeliveryKind.SEND in self._handlers
-        return pb.ProcessRoles(
-            leads=leads,
-            owns=owns,
-            handles_send=handles_send,
-            handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
-            handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
-            has_leader_task=(leads and self._role_users["leads"] > (1 if handles_send else 0)) or None,
-        )
+        return self._roles.report(self._attachment.node)
 
     def task_failures(self) -> pb.TaskFailures:
-        counts = self._failures - self._earlier_failures
-        keeps_failing = any(task.keeps_failing for task in self._leader_tasks)
-        return pb.TaskFailures(
-            leader=counts["leader"], owner=counts["owner"], lock=counts["lock"], leader_keeps_failing=keeps_failing
-        )
+        return self._tasks.report()
 
     def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None:
         if self._attachment is not None:
             self._owned_notifier.notify(gained, lost, self._attachment.node.shards)
 
     def on_members(self, members: Sequence[pb.MemberStatus]) -> None:
-        current = tuple(Member(each.name, each.address, each.state) for each in members)
+        current = tuple(members_of(members))
         if current != self.members:
             self.members = current
             self._member_observers.notify(current)
@@ -267,6 +231,7 @@ class AttachedProcess:
             self._outages.end_outage()
 
     async def _keep_attached(self) -> None:
+        """Attaches again when the work of the last attachment has ended. Only a refusal of the first one ends this."""
         failures = 0
         try:
             while self._refusal is None:
@@ -301,12 +266,10 @@ class AttachedProcess:
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
         self._connection.set_attachment(node.attachment)
-        self._earlier_failures = self._failures.copy()
+        self._tasks.restart_counts()
         self._attachment = Attachment(self._calls, self._connection, node, self)
-        for kind, role in _HANDLER_ROLES.items():
-            what = self._handlers[kind].name if kind in self._handlers else "a task"
-            if self._role_users[role] and (unsupported := self._role_error(node, role, what)):
-                self.on_error(unsupported)
+        for unsupported in self._roles.unsupported_errors(node):
+            self.on_error(unsupported)
         return self._attachment
 
     async def _detach(self, attachment: Attachment) -> None:
@@ -322,42 +285,10 @@ class AttachedProcess:
             self._connection.set_attachment(None)
         await attachment.wait_stopped()
 
-    def _with_role(self, role: Role, background: Background) -> Background:
-        def count(change: int) -> None:
-            had_role = self._role_users[role] > 0
-            self._role_users[role] += change
-            if had_role != (self._role_users[role] > 0) and self._attachment is not None:
-                self._attachment.renew_soon()
-
-        count(1)
-        background._task.add_done_callback(lambda _: count(-1))
-        return background
+    def _renew_soon(self) -> None:
+        if self._attachment is not None:
+            self._attachment.renew_soon()
 
     def _on_announced(self) -> None:
         self._dispatcher.start_announced()
-        self._announced.set()
-        self._announced = asyncio.Event()
-
-    async def _run_task(
-        self, what: str, key: str | None, task: Callable[[Grant, Signal], object], stopping: Signal
-    ) -> None:
-        """Keeps the grant when the task returns. After a loss it waits for the task's end, then for the next grant."""
-        while not stopping.is_set():
-            try:
-                async with interrupted_by(stopping):
-                    while (grant := self.grant_of(key)) is None or not grant.announced.is_set():
-                        await self._announced.wait()
-            except HedgerowError:  # it was stopped
-                return
-            with any_signal(grant.lost, stopping) as stop:
-                count_failure = partial(self._failures.update, ["leader" if key is None else "owner"])
-                retried = RetriedTask(what, partial(task, grant), stop, count_failure)
-                grant.retain()
-                if key is None:
-                    self._leader_tasks.add(retried)
-                try:
-                    await retried.run()
-                finally:
-                    self._leader_tasks.discard(retried)
-                    grant.release()
-                await stop.wait()
+        self._tasks.start_announced()

@@ -22,8 +22,11 @@ _Refused = Oneof[Literal["refused"], bool]
 _Failure = Oneof[Literal["failure"], str]
 
 _MAX_IN_FLIGHT = 2
+"""The node works on one request while the next travels. More would make the requests smaller."""
 _MAX_RESULTS = 256
+"""With so many results, the cost of the request is negligible."""
 _MAX_BYTES = 256 * 1024
+"""Well below the 1 MiB that nginx accepts by default."""
 
 
 class ResultSender:

@@ -9,15 +9,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Protocol
 
-from .._claim import logger
 from .._clock import now
+from .._log import WARNING_INTERVAL, logger
 from .._program_exit import ends_program
 from .._signal import Signal
 from .._threads import has_greenlets, work_starter
 from .._timers import Timer
 from .thread_pool import ThreadPool
-
-_WARNING_INTERVAL = 30
 
 OnEnd = Callable[[object, BaseException | None], None]
 """Called on the loop, with a function's result or error."""
@@ -121,7 +119,7 @@ class ThreadRunner:
         fix = "raise max_handler_threads, or let fewer handlers wait for other messages"
         error = NoThreadError(f"all {self._limit} threads for handlers are busy: {fix}")
         if now() >= self._warn_at:
-            self._warn_at = now() + _WARNING_INTERVAL
+            self._warn_at = now() + WARNING_INTERVAL
             logger.warning("messages fail, since %s", error)
         return error
 

@@ -18,6 +18,7 @@ _Socket = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Read = Callable[[], Awaitable[bytes]]
 _SOCKET_ERRORS = (OSError, EOFError, asyncio.LimitOverrunError)
 _MAX_READ_BYTES = 256 * 1024
+"""The most that asyncio takes from a socket at once."""
 
 
 class SocketShortcut:

@@ -6,11 +6,12 @@ from _thread import LockType
 from collections import OrderedDict
 from collections.abc import Callable
 
-from .._claim import logger
+from .._log import logger
 
 Work = Callable[[], None]
 
 _IDLE_TIMEOUT = 10
+"""Seconds after which an idle thread ends. Bursts reuse their threads, and a quiet process keeps none."""
 
 
 class ThreadPool:

@@ -1,0 +1,87 @@
+"""The roles for which a process has work: leading, and owning keys."""
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from typing import Literal
+
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import logger
+from .._tasks import Background
+from .handler_call import Handler
+
+Role = Literal["leads", "owns"]
+
+_HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {pb.DeliveryKind.SEND: "leads", pb.DeliveryKind.KEY: "owns"}
+_UNUSED_WARNINGS: Mapping[Role, str] = {
+    "leads": "is_leader is false, since this process has no work for a leader: pass on_send, or call while_leader",
+    "owns": "owned returns None, since this process has no work for keys: pass on_key, or call observe_owned",
+}
+
+
+class Roles:
+    """A process has a role while a handler, task or observer uses it. `on_change` is called when that changes."""
+
+    def __init__(
+        self, address: str, handlers: Mapping[pb.DeliveryKind, Handler], on_change: Callable[[], None]
+    ) -> None:
+        self._address = address
+        self._handlers = handlers
+        self._on_change = on_change
+        self._users = Counter(role for kind, role in _HANDLER_ROLES.items() if kind in handlers)
+        self._due_warnings = dict(_UNUSED_WARNINGS)
+        self._logged_as_unsupported: set[Role] = set()
+
+    def add_user(self, role: Role, work: Background) -> Background:
+        """Counts a task or observer until it ends, and returns it."""
+        self._count(role, 1)
+        work._task.add_done_callback(lambda _: self._count(role, -1))
+        return work
+
+    def report(self, node: pb.AttachResponse) -> pb.ProcessRoles:
+        """The roles for a renewal. It omits those that the node cannot give."""
+        leads = bool(self._users["leads"] and node.leader_lock)
+        owns = bool(self._users["owns"] and node.shards)
+        handles_send = leads and pb.DeliveryKind.SEND in self._handlers
+        has_leader_task = leads and self._users["leads"] > (1 if handles_send else 0)
+        return pb.ProcessRoles(
+            leads=leads,
+            owns=owns,
+            handles_send=handles_send,
+            handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
+            handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
+            has_leader_task=has_leader_task or None,
+        )
+
+    def unsupported_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:
+        """The error of work that needs a role which the node cannot give."""
+        address = self._address
+        if role == "leads" and not node.leader_lock:
+            return HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
+        if role == "owns" and not node.shards:
+            return HedgerowError("not_supported", f"{what} needs shards, and {address} has none: set its --shards")
+        return None
+
+    def unsupported_errors(self, node: pb.AttachResponse) -> Iterator[HedgerowError]:
+        """The same for all present work."""
+        for kind, role in _HANDLER_ROLES.items():
+            what = self._handlers[kind].name if kind in self._handlers else "a task"
+            if self._users[role] and (error := self.unsupported_error(node, role, what)):
+                yield error
+
+    def log_unsupported(self, role: Role, error: HedgerowError) -> None:
+        """Logs once for each role."""
+        if role not in self._logged_as_unsupported:
+            self._logged_as_unsupported.add(role)
+            logger.warning("the node cannot give this process its work: %s", error)
+
+    def warn_if_unused(self, role: Role) -> None:
+        """Warns once for each role. Any thread may call it."""
+        if not self._users[role] and (text := self._due_warnings.pop(role, None)):
+            logger.warning(text)
+
+    def _count(self, role: Role, change: int) -> None:
+        had_role = self._users[role] > 0
+        self._users[role] += change
+        if had_role != (self._users[role] > 0):
+            self._on_change()

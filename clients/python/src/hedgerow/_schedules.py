@@ -1,0 +1,101 @@
+"""Declares the schedules of a client."""
+
+import asyncio
+from collections.abc import Callable
+from zoneinfo import ZoneInfo
+
+from protobuf.wkt import Duration
+
+from ._arguments import Seconds, check_callable, check_count, check_text, check_type, seconds_of
+from ._callbacks import with_blocking_warning
+from ._calls import Calls
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._log import logger
+from ._schedule import Schedule
+from ._tasks import Background, BackgroundGroup
+from ._types import Run
+from ._worker_name import worker_name
+from ._zone import process_zone
+
+_DECLARATION_SHARE = 0.2
+"""Share of the client's timeout for which `schedule` waits for a silent node. An outage must not delay a start long."""
+
+
+class Schedules:
+    def __init__(self, calls: Calls) -> None:
+        self.longest_grace = 0.0
+        """Seconds for which a job may delay the client's close."""
+        self._calls = calls
+        self._group = BackgroundGroup()
+        self._last: Schedule | None = None
+        """The schedule that `start` has returned last."""
+
+    async def start(
+        self, request: pb.AcquireRunRequest, job: Callable[[Run[asyncio.Event]], object], grace: Seconds
+    ) -> Background:
+        """Runs the schedule in the background. Raises a node's refusal."""
+        check_callable(job=job)
+        grace = seconds_of("grace", grace, 0)
+        self.longest_grace = max(self.longest_grace, grace)
+        job = with_blocking_warning(f"the job of schedule {request.name!r}", job)
+        schedule = Schedule(self._calls, request, job, grace)
+        background = self._group.start(schedule.run)
+        # A program with many schedules waits only once in an outage.
+        is_outage = self._last is not None and self._last.awaits_node
+        try:
+            await schedule.declaration(0 if is_outage else self._calls.timeout * _DECLARATION_SHARE)
+        except BaseException:
+            background.stop()
+            raise
+        self._last = schedule
+        return background
+
+    async def close(self) -> None:
+        """Waits for the running jobs. Each schedule limits that time itself."""
+        await self._group.close(None)
+
+
+def build_run_request(
+    name: str,
+    cron: str,
+    time_zone: str | ZoneInfo | None,
+    timeout: Seconds | None,
+    retries: int,
+    attempts: int,
+    catch_up: bool,
+) -> pb.AcquireRunRequest:
+    time_zone = _zone_name_of(time_zone)
+    check_text(name=name, cron=cron, time_zone=time_zone)
+    check_count(0, retries=retries)
+    check_count(1, attempts=attempts)
+    check_type(bool, catch_up=catch_up)
+    return pb.AcquireRunRequest(
+        name=name,
+        cron=cron,
+        time_zone=time_zone,
+        attempts=attempts,
+        retries=retries,
+        timeout=None if timeout is None else Duration.from_seconds(seconds_of("timeout", timeout)),
+        catch_up=catch_up,
+        worker=worker_name(),
+    )
+
+
+def _zone_name_of(time_zone: str | ZoneInfo | None) -> str:
+    """The IANA name of a schedule's zone. The default is the zone of the process."""
+    if time_zone is None:
+        return local_time_zone()
+    name = time_zone.key if isinstance(time_zone, ZoneInfo) else time_zone
+    if not isinstance(name, str):  # as a fixed offset, or a ZoneInfo from a file
+        fix = 'pass a name such as "Europe/Berlin" or "UTC", or its ZoneInfo'
+        raise TypeError(f"time_zone is {type(time_zone).__name__}, without an IANA name: {fix}")
+    return name
+
+
+def local_time_zone() -> str:
+    """The IANA name of the process's zone. A process whose zone has no name uses UTC, with a warning."""
+    zone = process_zone()
+    if zone is None:
+        fix = "pass time_zone, or set TZ to a name such as Europe/Berlin"
+        logger.warning("the time zone of this process has no IANA name, so the schedule uses UTC: %s", fix)
+    return zone or "UTC"

@@ -1,0 +1,9 @@
+"""The name under which operators see this process."""
+
+import os
+import socket
+
+
+def worker_name() -> str:
+    """HOST/PID, without spaces."""
+    return f"{''.join(socket.gethostname().split())}/{os.getpid()}"

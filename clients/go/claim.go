@@ -72,7 +72,7 @@ type claim struct {
 	renewAt time.Time
 	// No renewal is sent before this time.
 	retryAt time.Time
-	// The error of the last renewal that has ended. nil after a success.
+	// The error of the last renewal that has failed without a block of this process. nil after a success.
 	renewalFailure *Error
 	// Calls keepAlive.
 	timer *time.Timer
@@ -168,7 +168,7 @@ func (cl *claim) renew(timeout time.Duration) {
 	case errors.Is(err, ErrClaimLost):
 		cl.cancel(err)
 		cl.forgetIfLost()
-	default:
+	case !asError(err).isBlock: // errLocked decides by the whole lease whether a block is the cause
 		cl.mu.Lock()
 		defer cl.mu.Unlock()
 		cl.renewalFailure = asError(err)

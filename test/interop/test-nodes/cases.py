@@ -7,7 +7,6 @@ import subprocess
 import sys
 import threading
 import time
-from functools import partial
 from pathlib import Path
 from urllib.request import Request, urlopen
 
@@ -61,10 +60,12 @@ def test_a_service_loses_a_revoked_role_and_gets_it_again(hedgerow_node: Node) -
     with hedgerow.attach(hedgerow_node.address) as service:
         service.while_leader(terms.put)
         service.while_owner("ü", owned.put)
-        revoke_key = partial(hedgerow_node.revoke_key, "ü")
-        for claims, revoke in [(terms, hedgerow_node.revoke_leadership), (owned, revoke_key)]:
+        for claims in terms, owned:
             old = claims.get()
-            revoke()
+            if claims is terms:
+                hedgerow_node.revoke_leadership()
+            else:
+                hedgerow_node.revoke_key("ü")
             assert old.lost.is_set()
             with pytest.raises(hedgerow.FencedError):  # a fence that has not noticed the loss
                 hedgerow_node.client.put("a", "b", fence=hedgerow.Held(old.name, old.token, threading.Event()))

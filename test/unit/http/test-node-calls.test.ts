@@ -6,7 +6,7 @@ import { TestNodeCalls, type TestNodeParts } from "../../../src/http/test-node/c
 import { ManualClock } from "../../kit/manual-clock.ts";
 
 /** Runs a schedule that is declared, and whose job ends, after these times. Returns the result and its seconds. */
-async function runSchedule(declaredAfterMs: number, endsAfterMs: number) {
+async function runSchedule(declaredAfterMs: number, endsAfterMs: number): Promise<unknown[]> {
   const clock = new ManualClock();
   const began = clock.now();
   const elapsedMs = () => clock.now() - began;

@@ -1,4 +1,4 @@
-// The owners of permits in "Acquiring a lock or permit" of src/client/DESIGN.md.
+// The owners of permits, and work under a permit: "Acquiring a lock or permit" and "Counting a lease" of src/client/DESIGN.md.
 import type { Case, Step } from "../case.ts";
 import { DONE, STATUS } from "./responses.ts";
 
@@ -44,6 +44,16 @@ export const PERMIT_OWNERS: readonly Case[] = [
       { request: "AcquireSemaphore", with: { owner: "$owner" }, respond: { error: "claim_lost" } },
       { whenever: "ReleaseSemaphore", respond: DONE },
       { fails: "claim_lost", afterMs: 1_000 },
+    ],
+  },
+  {
+    name: "the error of a permit that has expired names the last failed renewal",
+    steps: [
+      { call: "withPermit", name, lingerMs: 70_000 },
+      [granted("$owner"), { notices: "working" }],
+      { whenever: "AcquireSemaphore", respond: { error: "store_failed" } },
+      { whenever: "ReleaseSemaphore", respond: DONE },
+      { fails: "claim_lost", saying: "the node says store_failed", afterMs: 70_000 },
     ],
   },
   {

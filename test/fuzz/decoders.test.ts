@@ -32,6 +32,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/transfer/": "import-files.test.ts",
   "client/attach/result-shortcut.ts": CHECKED_ADDRESS,
   "client/claims/client-claims.ts": "takes the reason from the end of an error's message",
+  "client/client-options.ts": CHECKED_ADDRESS,
   "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",
   "client/transport/connection.ts": "client-answers.test.ts",
   "client/transport/idle-timeout.ts": CHECKED_ADDRESS,

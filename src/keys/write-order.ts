@@ -12,7 +12,7 @@ export interface WriteTurn extends Disposable {
  */
 export class WriteOrder {
   /** For each key with waiting writes: resolves when all of them have gone on. */
-  readonly #waiting = new Map<string, Promise<unknown>>();
+  readonly #waiting = new Map<string, Promise<void>>();
 
   /** Whether an earlier write of one of its keys still waits. The write must then take a turn too. */
   isBehind(write: Write): boolean {
@@ -25,7 +25,7 @@ export class WriteOrder {
     const reached = Promise.all(keys.map((key) => this.#waiting.get(key)));
     const disposed = Promise.withResolvers<void>();
     // A write that fails early must not let its successors overtake its predecessors.
-    const passed = Promise.all([reached, disposed.promise]);
+    const passed = reached.then(() => disposed.promise);
     for (const key of keys) this.#waiting.set(key, passed);
     void passed.then(() => {
       for (const key of keys) if (this.#waiting.get(key) === passed) this.#waiting.delete(key);

@@ -60,6 +60,17 @@ test("a write that waits delays no other key", () => {
   expect(other.timestamp).toBeLessThan(waiting.timestamp);
 });
 
+test("an ephemeral put beside a silent leader holds back its key for only a second", () => {
+  const story = start();
+  const [leader, { core }] = story.leaderFirst();
+  story.cluster.pause(leader);
+  const done: string[] = [];
+  void core.log.put("key", "first", { ephemeral: true }).then(() => done.push("ephemeral"));
+  void core.log.put("key", "last", { directWrite: true }).then(() => done.push("direct"));
+  story.pass(1_200);
+  expect(done).toContain("direct");
+});
+
 test("a write that is canceled while it waits is not written, and the others keep their order", () => {
   const story = start();
   const { log } = story.settledLeader().core;

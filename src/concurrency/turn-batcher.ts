@@ -18,6 +18,8 @@ export class TurnBatcher<Item> {
   readonly #waiting: Item[] = [];
   #pending = 0;
   #isDue = false;
+  /** Whether an urgent item has come since the last batch started. */
+  #hasUrgent = false;
 
   /** `run` handles a batch, and never rejects. */
   constructor(
@@ -35,6 +37,7 @@ export class TurnBatcher<Item> {
   /** Like `add`, but does not wait for the end of the turn. */
   addUrgent(item: Item): void {
     this.#waiting.push(item);
+    this.#hasUrgent = true;
     void this.#start();
   }
 
@@ -58,10 +61,12 @@ export class TurnBatcher<Item> {
       "take" in limits
         ? limits.take(this.#waiting, limits.pending - this.#pending)
         : this.#waiting.splice(0, limits.size);
+    this.#hasUrgent = false;
     this.#pending++;
     this.#startSoon();
     await this.run(batch);
     this.#pending--;
-    this.#startSoon();
+    if (this.#hasUrgent) void this.#start();
+    else this.#startSoon();
   }
 }

@@ -81,7 +81,7 @@ export class HeartbeatWriter {
   }
 }
 
-/** Removes the heartbeats of one statement from `waiting`. A lock's second heartbeat stays, so they keep their order. */
+/** Removes the heartbeats of one statement from `waiting`. A lock's second heartbeat stays, since a statement updates a row once. */
 function takeOnePerLock(waiting: Heartbeat[]): Heartbeat[] {
   const batch = new Map<string, Heartbeat>();
   for (const heartbeat of waiting.splice(0)) {

@@ -24,7 +24,7 @@ function stepped(limits: BatchLimits | BatchChoice<number>) {
     await null;
     runTurns();
   };
-  return { batcher, batches, runTurns, endBatch };
+  return { batcher, batches, runTurns, endBatch, running };
 }
 
 test("the items of one turn share batches, and those beyond the limits wait for a batch's end", async () => {
@@ -48,6 +48,15 @@ test("an urgent item starts a batch at once with the waiting ones, unless too ma
   await endBatch();
   await endBatch();
   expect(batches).toEqual([[1, 2], [3]]);
+});
+
+test("an urgent item that had to wait starts with the end of a batch, before the next turn", async () => {
+  const { batcher, batches, running } = stepped({ pending: 1, size: 10 });
+  batcher.addUrgent(1);
+  batcher.addUrgent(2);
+  running.shift()?.();
+  await null;
+  expect(batches).toEqual([[1], [2]]);
 });
 
 test("a caller that chooses the items learns how many batches may start", () => {

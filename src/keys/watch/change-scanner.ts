@@ -127,6 +127,6 @@ export class ChangeScanner {
 }
 
 function unreachableError(): HedgerowError {
-  const problem = `watch: the database has not responded to this node for ${UNREACHABLE_MS / 1_000} s`;
+  const problem = `watch: this node has finished no read of the database's changes for ${UNREACHABLE_MS / 1_000} s`;
   return new HedgerowError("unavailable", `${problem}: check the database and the network`);
 }

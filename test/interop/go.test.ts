@@ -26,6 +26,7 @@ test("the gRPC program for Go of docs/reference/protocol.md", async () => {
   const schema = ["--path", "proto/hedgerow/v1/hedgerow.proto"];
   run(["node_modules/.bin/buf", "generate", "--template", template, ...schema], root);
   run(["go", "mod", "tidy"], folder);
+  run(["go", "vet", "."], folder);
   run(["go", "run", "."], folder);
 
   const got = await node?.call("Get", { key: "greeting" });

@@ -14,7 +14,7 @@ const test = projectTests("docs/guide/frameworks.md", "Next.js", "next");
 
 /** A route that responds only after the test has written the key "continue". */
 const slowRoute = (url: string | null): string => `
-import { connect } from "hedgerow/client";
+import { connect } from "hedgerow-client";
 export async function GET() {
   const cluster = connect("${url}");
   console.log("a slow request began");

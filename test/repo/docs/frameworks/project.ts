@@ -22,6 +22,13 @@ const LEASE_SECONDS = 600;
 
 export const outputOf = ({ stdout, stderr }: Process): string => stdout + stderr;
 
+/** The file that a block's first line names. */
+export function pathOf({ source }: CodeBlock): string {
+  const path = /^(?:#|\/\/) ([\w./]+)/.exec(source)?.[1];
+  if (path === undefined) throw new Error("a block names no file: begin it with a comment");
+  return path;
+}
+
 export class Project {
   /** Port for the framework's server. */
   readonly port = freePort();
@@ -35,15 +42,13 @@ export class Project {
 
   /** Adds each block to the file that its first line names. */
   async addPageFiles({ leaseSeconds = LEASE_SECONDS } = {}): Promise<void> {
-    for (const { source } of this.blocks.filter(({ language }) => language !== "sh")) {
-      const path = /^(?:#|\/\/) ([\w./]+)/.exec(source)?.[1];
-      if (path === undefined) throw new Error(`a block names no file: begin it with a comment`);
-      const text = source
+    for (const block of this.blocks.filter(({ language }) => language !== "sh")) {
+      const text = block.source
         .replaceAll("http://127.0.0.1:9090", `${this.node.httpUrl}`)
         .replace("listen(3000)", `listen(${this.port}, "127.0.0.1")`)
         .replace(/(while_locked\("mailer", \w+)\)/, `$1, lease=${leaseSeconds})`)
         .replace(/(whileLocked\("mailer".*?^\})\)/ms, `$1, { leaseMs: ${leaseSeconds * 1_000} })`);
-      await this.append(path, text);
+      await this.append(pathOf(block), text);
     }
   }
 

@@ -216,10 +216,14 @@ export function isError(thrown: unknown): thrown is Error {
   }
 }
 
-/** The message of an error, or the text of any other thrown value. Never throws. */
+/** The message of an error or of an object that has one, or the text of any other thrown value. Never throws. */
 export function messageOf(thrown: unknown): string {
   try {
-    return String(isError(thrown) ? thrown.message || thrown.name : thrown);
+    if (isError(thrown)) return String(thrown.message || thrown.name);
+    const { message } = Object(thrown) as { readonly message?: unknown };
+    if (typeof message === "string" && message !== "") return message;
+    const text = String(thrown);
+    return text === "[object Object]" ? "an object that is no Error" : text;
   } catch {
     return "an object that cannot be printed";
   }

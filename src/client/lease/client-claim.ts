@@ -1,6 +1,6 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
-import { HedgerowError } from "../../errors.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
 import { blockedText } from "../../portable/block-meter.ts";
 import { HeldClaim } from "../../portable/held-claim.ts";
 import { onAbort } from "../../runtime/abort.ts";
@@ -56,6 +56,8 @@ export class ClientClaim extends HeldClaim {
   readonly #end = Promise.withResolvers<void>();
   /** Whether the caller has left before the confirmation. The node then probably still holds the claim. */
   #isCanceled = false;
+  /** Message of the last failed renewal; null after a success. It tells the program why its claim has expired. */
+  #renewalFailure: string | null = null;
 
   private constructor(options: ClientClaimOptions, grant: Grant) {
     super(options.what, () => this.#release());
@@ -114,7 +116,8 @@ export class ClientClaim extends HeldClaim {
 
   protected override expire(): void {
     this.#loseIfBlocked();
-    super.expire();
+    if (this.#renewalFailure === null) super.expire();
+    else this.lose(`not renewed in time: ${this.#renewalFailure}`);
   }
 
   /** Loses a claim that has expired while this process was blocked. Any other cause would blame a healthy node. */
@@ -141,13 +144,19 @@ export class ClientClaim extends HeldClaim {
     const renewal = this.#grant.renew({ timeoutMs });
     this.#renewals.add(renewal);
     void renewal
-      .catch((error: unknown) => {
-        if (!HedgerowError.is(error, "claim_lost")) return;
-        this.#loseIfBlocked();
-        this.#loseBy(error);
-      })
+      .then(
+        () => (this.#renewalFailure = null),
+        (error: unknown) => this.#onRenewalFailed(error),
+      )
       .finally(() => this.#renewals.delete(renewal));
     return renewal;
+  }
+
+  #onRenewalFailed(error: unknown): void {
+    this.#renewalFailure = messageOf(error);
+    if (!HedgerowError.is(error, "claim_lost")) return;
+    this.#loseIfBlocked();
+    this.#loseBy(error);
   }
 
   async #release(): Promise<void> {

@@ -12,13 +12,17 @@ import { NOBODY } from "./client-kit.ts";
 const LEASE_MS = 8_000;
 
 /** Holds a claim whose process is paused for `pauseMs` after 2.5 s. A silent node renews nothing. */
-function lossOf(pauseMs: number, node: "healthy" | "silent") {
+function lossOf(pauseMs: number, node: "healthy" | "silent", failsAt = (_: number) => false) {
   const scheduler = new Scheduler();
   const clock = new Machine(scheduler);
   const lease = durationFromMs(LEASE_MS);
   const found = { blocks: [] as number[], messages: [] as string[] };
   const onBlocked = (ms: number) => void found.blocks.push(Math.round(ms));
-  const renew = async () => (node === "healthy" ? lease : undefined);
+  let renewals = 0;
+  const renew = async () => {
+    if (failsAt(renewals++)) throw new Error(`no database ${renewals > 1 ? "still" : "now"}`);
+    return node === "healthy" ? lease : undefined;
+  };
   void ClientClaim.confirm(
     { clock, what: "the lock", onUnreleased() {}, onBlocked },
     { id: "7", lease, sentAt: clock.now(), renew, release: async () => {} },
@@ -43,6 +47,12 @@ test("a claim that expires while its process is blocked names that cause and the
 test("a short block is not named as the cause if the node is silent", () => {
   const { blocks, messages } = lossOf(1_000, "silent");
   expect([blocks, messages[1]]).toEqual([[], "the lock is lost: not renewed in time"]);
+});
+
+test("a claim that expires names its last failed renewal, unless a later one had a response", () => {
+  const lost = "the lock is lost: not renewed in time";
+  expect(lossOf(0, "silent", () => true).messages[1]).toBe(`${lost}: no database still`);
+  expect(lossOf(0, "silent", (renewal) => renewal === 0).messages[1]).toBe(lost);
 });
 
 test("work that blocks beyond its lease and then releases its lock gets a warning", async () => {

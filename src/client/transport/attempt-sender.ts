@@ -37,7 +37,7 @@ export interface ClientStreamOptions extends CallOptions {
 }
 
 /** The requests of a stream. Only an array can be sent again. */
-export type StreamRequests<I extends DescMessage> =
+export type StreamInputOf<I extends DescMessage> =
   AsyncIterable<MessageInitShape<I>> | readonly MessageInitShape<I>[];
 
 /** Only Connect's transport gives a trailer. */
@@ -78,7 +78,7 @@ export class AttemptSender {
   stream<I extends DescMessage, O extends DescMessage>(
     url: string,
     method: DescMethodStreaming<I, O>,
-    requests: StreamRequests<I>,
+    requests: StreamInputOf<I>,
     options: ClientStreamOptions,
     operation: Operation,
   ): Promise<AttemptResponse<AsyncIterable<MessageShape<O>>>> {

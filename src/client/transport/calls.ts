@@ -25,7 +25,7 @@ import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
-import { AttemptSender, type ClientStreamOptions, type StreamRequests } from "./attempt-sender.ts";
+import { AttemptSender, type ClientStreamOptions, type StreamInputOf } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
 import { LogTime } from "./log-time.ts";
 import { NodeAddresses } from "./node-addresses.ts";
@@ -146,7 +146,7 @@ export class Calls {
    */
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: DescMethodStreaming<I, O>,
-    requests: StreamRequests<I>,
+    requests: StreamInputOf<I>,
     options: ClientStreamOptions,
     defaultRetries?: number,
   ): AsyncGenerator<MessageShape<O>, void, undefined> {

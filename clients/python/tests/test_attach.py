@@ -233,7 +233,7 @@ def test_handlers_of_a_gained_key_wait_for_the_observer(server: Node) -> None:
 def test_only_observers_with_initial_begin_with_the_present_state(server: Node) -> None:
     changes, members, later = list[hedgerow.OwnedChange](), list[list[hedgerow.Member]](), list[object]()
     with attach(server.url, on_key=echo) as node:
-        until(lambda: all(map(node.owned, KEYS)))
+        until(lambda: all(map(node.owned, KEYS)) and node.members()[0].state == "participant")
         node.observe_owned(later.append)
         node.observe(later.append)
         node.observe_owned(changes.append, initial=True)

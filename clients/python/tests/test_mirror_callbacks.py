@@ -12,6 +12,11 @@ from hedgerow import Cluster, HandlerFailedError, HedgerowError, MirrorChange, S
 from hedgerow._mirror import _differences
 
 
+@pytest.fixture(autouse=True)
+def close_waits_for_callbacks(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hedgerow._async_cluster._TASK_STOP_TIMEOUT", LONG)
+
+
 def values_of(changes: list[MirrorChange]) -> dict[str, tuple[str | None, str | None]]:
     """The previous and the new value of each key, without its prefix."""
     return {

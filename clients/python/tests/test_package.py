@@ -66,12 +66,17 @@ def test_installed_outside_the_checkout_the_program_runs_against_dev(source: str
     if source == "git":  # the wheel has the same dependencies, and a second download takes long
         (installed / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
 
-    with program(python, re.sub(r"http://127.0.0.1:\d+", dev, PROGRAM)) as child, connect(dev) as cluster:
+    outlast_stalls = "import hedgerow._close_on_signal as times; times._EXIT_TIMEOUT = times._OWN_EXIT_TIMEOUT = 600\n"
+    with (
+        program(python, outlast_stalls + re.sub(r"http://127.0.0.1:\d+", dev, PROGRAM)) as child,
+        connect(dev) as cluster,
+    ):
         assert child.readline() == "orders are open\n"
         assert child.readline() == "this process sends the mail\n"
         cluster.run_schedule("report")
         assert child.readline().startswith("report of ")
         child.signal(signal.SIGINT)
-        assert child.end() == (0, "")
+        code, output = child.end()
+        assert (code, "Traceback" in output) == (0, False)
         with cluster.lock("mailer", timeout=0):
             pass

@@ -83,11 +83,13 @@ describe.each(NODES)("on %s", (node) => {
       expect(packages.length, packages.join()).toBeLessThanOrEqual(CLIENT_LIMITS.packages);
       expect(bytes).toBeLessThanOrEqual(CLIENT_LIMITS.bytes);
 
-      await project.write("test-node.cjs", TEST_NODE_PROGRAM);
-      expect(await run(...exec, "node", "test-node.cjs")).toBe("hello\n");
-
-      await project.write("options.cjs", 'console.log(process.env.NODE_OPTIONS ?? "");');
-      const nodeOptions = (await run(...exec, "node", "options.cjs")).trim();
+      /** Returns a program's first line. The installer's own warnings may follow it. */
+      const runScript = async (source: string) => {
+        await project.write("script.cjs", source);
+        return (await run(...exec, "node", "script.cjs")).split("\n")[0] ?? "";
+      };
+      expect(await runScript(TEST_NODE_PROGRAM)).toBe("hello");
+      const nodeOptions = await runScript('console.log(process.env.NODE_OPTIONS ?? "");');
       expect(await runGuides(project, node, nodeOptions)).toBeGreaterThanOrEqual(MIN_GUIDE_TESTS);
     },
     TIMEOUT_MS,

@@ -20,6 +20,7 @@ import type { HedgerowClient } from "../api.ts";
 import { withFix } from "../transport/connection.ts";
 import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./claim-calls.ts";
 import type { ClientClaim } from "../lease/client-claim.ts";
+import { rejectAfterTurn } from "../reject-after-turn.ts";
 import { acquireClaim } from "./acquire-claim.ts";
 import { OlderReleaseCheck } from "./older-release-check.ts";
 
@@ -136,7 +137,10 @@ export class ClientClaims {
         return claim;
       },
     );
-    return this.#track(acquisition).catch((error: unknown) => Promise.reject(withFix(error)));
+    return this.#track(acquisition).catch((error: unknown) => {
+      if (!this.#stopped.signal.aborted) throw withFix(error);
+      return rejectAfterTurn(this.options.runtime.clock, withFix(error));
+    });
   }
 
   #track<T>(acquisition: Promise<T>): Promise<T> {

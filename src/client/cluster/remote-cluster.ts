@@ -14,6 +14,7 @@ import { KeyUpdater } from "../../portable/key-updater.ts";
 import { withClaim } from "../../portable/with-claim.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
 import type { ConnectOptions, Platform } from "../connect-options.ts";
+import { rejectAfterTurn } from "../reject-after-turn.ts";
 import { withFix } from "../transport/connection.ts";
 import { callOf } from "./client-keys.ts";
 import { memberFromWire } from "./from-wire.ts";
@@ -252,7 +253,8 @@ export class RemoteCluster implements ClusterClient {
 
   /** Makes a call that `close` waits for, and adds the fix to its error. */
   protected async call<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#state === "closed") throw closedError();
+    if (this.#state === "closed")
+      return await rejectAfterTurn(this.parts.runtime.clock, closedError());
     const leave = this.#inFlight.enter();
     try {
       return await call();

@@ -61,6 +61,13 @@ for (const runtime of [BUN, ...NODES, ...DENOS]) {
       await expectReleased(lock, undefined);
     });
 
+    test("SIGTERM also ends a program that repeats its failed calls without a pause", async () => {
+      const { program, lock } = await run(runtime, "repeats failed calls");
+      program.child.kill("SIGTERM");
+      expect(await endOf(program)).toEqual([byTerm, "ready\n"]);
+      await expectReleased(lock, "last words");
+    });
+
     test("beside the program's own listener the client closes, and the listener ends the process", async () => {
       const { program, lock } = await run(runtime, "has a listener");
       program.child.kill("SIGTERM");

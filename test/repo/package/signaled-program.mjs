@@ -28,6 +28,16 @@ const PROGRAMS = {
     await cluster.withLock(lock, () => {}, LONG);
   },
 
+  async "repeats failed calls"() {
+    const cluster = connect(url, options);
+    const repeat = async (call) => {
+      for (;;) await call().catch(() => {});
+    };
+    void repeat(() => cluster.get(lock));
+    void repeat(() => cluster.withLock(`${lock}/other`, () => {}, LONG));
+    await work(cluster);
+  },
+
   async "has a listener"() {
     // This listener is older than the client's, and leaves when it runs.
     process.once("SIGTERM", async () => {

@@ -70,7 +70,9 @@ func call[Request, Response any](
 		if ctx.Err() == context.Canceled {
 			break
 		}
-		if retries.last.isTransient() {
+		// A deadline that ends in the client's queue says nothing about the node.
+		endedInQueue := retries.last.Code == ErrOverloaded && hasEnded(ctx)
+		if retries.last.isTransient() && !endedInQueue {
 			c.failOver(endpoint, retries.last)
 		}
 		if !retries.awaitNextAttempt(ctx) {

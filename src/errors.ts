@@ -139,9 +139,9 @@ export class HedgerowError extends Error {
     if (lost !== undefined) this.lost = lost;
   }
 
-  /** @internal */
-  get [ERROR_BRAND](): true {
-    return true;
+  // The brand is no declared member, so the types of all copies stay equal.
+  static {
+    Object.defineProperty(HedgerowError.prototype, ERROR_BRAND, { value: true });
   }
 
   /**

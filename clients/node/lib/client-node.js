@@ -166,8 +166,8 @@ class HedgerowError extends Error {
     if (lost !== undefined)
       this.lost = lost;
   }
-  get [ERROR_BRAND]() {
-    return true;
+  static {
+    Object.defineProperty(HedgerowError.prototype, ERROR_BRAND, { value: true });
   }
   static [Symbol.hasInstance](value) {
     if (this !== HedgerowError)
@@ -208,7 +208,13 @@ function isError(thrown) {
 }
 function messageOf(thrown) {
   try {
-    return String(isError(thrown) ? thrown.message || thrown.name : thrown);
+    if (isError(thrown))
+      return String(thrown.message || thrown.name);
+    const { message } = Object(thrown);
+    if (typeof message === "string" && message !== "")
+      return message;
+    const text = String(thrown);
+    return text === "[object Object]" ? "an object that is no Error" : text;
   } catch {
     return "an object that cannot be printed";
   }
@@ -750,9 +756,14 @@ function scheduleFromWire(schedule) {
 function runFromWire(run) {
   const { attempt, node, manual } = run;
   return {
-    ...{ time: new Date(microsOf(run.time) / 1000), attempt, node },
-    ...{ began: dateOf(run.began), ended: dateOf(run.ended) },
-    ...{ outcome: run.outcome || null, error: run.error || null, manual }
+    time: new Date(microsOf(run.time) / 1000),
+    attempt,
+    node,
+    began: dateOf(run.began),
+    ended: dateOf(run.ended),
+    outcome: run.outcome || null,
+    error: run.error || null,
+    manual
   };
 }
 function dateOf(timestamp) {
@@ -985,6 +996,10 @@ async function tokenOf(token) {
     throw new HedgerowError("unauthenticated", message, { cause });
   }
 }
+function hasCredentials(url) {
+  const { username, password } = new URL(url);
+  return username !== "" || password !== "";
+}
 function checkUrl(given) {
   const text = settingText(given);
   if (/^https?:\/\//.test(text) && URL.canParse(text))
@@ -1056,51 +1071,107 @@ class CallGate {
   }
 }
 
-// src/observe/thrown-fields.ts
-var MAX_ERRORS = 8;
-var MAX_STACK_LENGTH = 2000;
-function thrownFields(thrown) {
-  if (!isError(thrown))
-    return { error: textOf(thrown) };
-  try {
-    const errors = withCauses(thrown);
-    const isBare = thrown instanceof AggregateError && thrown.message === "";
-    const error = (isBare ? errors : [thrown]).map(textOf).join("; ");
-    return { error, stack: errors.map(stackOf).join(`
-caused by: `) };
-  } catch {
-    return { error: messageOf(thrown) };
+// src/portable/key-scans.ts
+var ALL_VERSIONS = -1;
+function scan(cluster, prefix, options) {
+  checkArguments("scan", { prefix }, options, OPTIONS_OF.call);
+  return itemsOfPages((pageToken) => cluster.list({ ...options, prefix, pageToken }), (page) => page.entries);
+}
+function scanKeys(cluster, prefix, options) {
+  checkArguments("scanKeys", { prefix }, options, OPTIONS_OF.call);
+  return itemsOfPages((pageToken) => cluster.keys({ ...options, prefix, pageToken }), (page) => page.keys.map(({ key }) => key));
+}
+function scanHistory(cluster, key, options) {
+  checkArguments("history", { key }, options, OPTIONS_OF.call);
+  return itemsOfPages((pageToken) => cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken }), (page) => page.entries);
+}
+async function* itemsOfPages(readPage, itemsOf) {
+  let pageToken;
+  do {
+    const page = await readPage(pageToken);
+    yield* itemsOf(page);
+    pageToken = page.nextPageToken ?? undefined;
+  } while (pageToken !== undefined);
+}
+
+// src/concurrency/waiting-list.ts
+class WaitingList {
+  #waiters = new Set;
+  get size() {
+    return this.#waiters.size;
+  }
+  get first() {
+    return this.#waiters.values().next().value?.request;
+  }
+  wait(operation, request, onUnused) {
+    const { promise, resolve: admit } = promiseWithResolvers();
+    const waiter = { request, admit };
+    this.#waiters.add(waiter);
+    return operation.race(promise).catch((error) => {
+      if (!this.#waiters.delete(waiter))
+        onUnused?.();
+      throw error;
+    });
+  }
+  admitFirst() {
+    const [first] = this.#waiters;
+    if (first === undefined)
+      return false;
+    this.#waiters.delete(first);
+    first.admit();
+    return true;
   }
 }
-function withCauses(thrown) {
-  const found = new Set([thrown]);
-  for (const error of found) {
-    if (!isError(error))
-      continue;
-    const inner = error instanceof AggregateError ? [error.errors].flat() : [];
-    for (const cause of [error.cause, ...inner])
-      if (cause !== undefined && found.size < MAX_ERRORS)
-        found.add(cause);
+
+// src/concurrency/keyed-mutex.ts
+var MAX_WAITING = 1e4;
+
+class KeyedMutex {
+  what;
+  #held = new Map;
+  #waiting = 0;
+  constructor(what = "locks") {
+    this.what = what;
   }
-  return [...found];
-}
-function stackOf(thrown) {
-  const text = textOf(thrown);
-  const stack = isError(thrown) && typeof thrown.stack === "string" ? thrown.stack : "";
-  const whole = stack.includes(text) ? stack : `${text}
-${stack}`.trimEnd();
-  return whole.slice(0, MAX_STACK_LENGTH);
-}
-function textOf(thrown) {
-  try {
-    const text = isError(thrown) ? thrown.message || thrown.name : thrown;
-    if (typeof text === "string")
-      return text;
-    if (typeof Bun !== "undefined")
-      return Bun.inspect(text, { compact: true });
-    return JSON.stringify(text) ?? String(text);
-  } catch {
-    return messageOf(thrown);
+  get waiting() {
+    return this.#waiting;
+  }
+  isHeld(name) {
+    return this.#held.has(name);
+  }
+  waitingFor(name) {
+    return this.#held.get(name)?.size ?? 0;
+  }
+  take(name, operation) {
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#waiting++;
+    const waiters = this.#held.get(name);
+    if (waiters === undefined) {
+      this.#held.set(name, new WaitingList);
+      return this.#holding(name);
+    }
+    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
+      this.#waiting--;
+      throw error;
+    });
+  }
+  #holding(name) {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld)
+        return;
+      isHeld = false;
+      this.#waiting--;
+      this.#passOn(name);
+    };
+    return { [disposeSymbol]: release };
+  }
+  #passOn(name) {
+    if (this.#held.get(name)?.admitFirst() === false)
+      this.#held.delete(name);
   }
 }
 
@@ -1346,174 +1417,6 @@ function encodeNumber(value, start, end) {
   }
 }
 
-// src/portable/ephemeral-lock.ts
-var RETRY_MS = { first: 200, longest: 5000 };
-
-class EphemeralLock {
-  options;
-  #held = null;
-  #acquiring = null;
-  #unreportedLosses = 0;
-  constructor(options) {
-    this.options = options;
-  }
-  async held(what, call) {
-    let held = this.#held;
-    if (held === null || held.signal.aborted) {
-      let __stack = [];
-      try {
-        const operation = __using(__stack, new Operation(this.options.runtime.clock, what, call, Infinity), 0);
-        this.#acquiring ??= this.#acquire().finally(() => this.#acquiring = null);
-        held = await operation.race(this.#acquiring);
-      } catch (_catch) {
-        var _err = _catch, _hasErr = 1;
-      } finally {
-        __callDispose(__stack, _err, _hasErr);
-      }
-    }
-    return held;
-  }
-  async #acquire() {
-    const { runtime, self, acquire } = this.options;
-    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
-    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
-    this.#held = held;
-    return held;
-  }
-  #onLoss({ signal }) {
-    const { logger, isStopping } = this.options;
-    if (isStopping())
-      return;
-    const message = "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
-    logger.warn(message, errorFields(signal.reason));
-    if (++this.#unreportedLosses === 1)
-      this.#report();
-  }
-  async #report() {
-    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
-    for (let failures = 0, pauseMs = 0;this.#unreportedLosses > 0; ) {
-      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {});
-      if (isStopping())
-        return;
-      const losses = this.#unreportedLosses;
-      try {
-        await onLost?.();
-        this.#unreportedLosses -= losses;
-      } catch (error) {
-        logger.warn("onEphemeralLost failed: calling it again", {
-          ...errorFields(error),
-          ...thrownFields(error)
-        });
-        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
-      }
-    }
-  }
-}
-
-// src/portable/key-scans.ts
-var ALL_VERSIONS = -1;
-function scan(cluster, prefix, options) {
-  checkArguments("scan", { prefix }, options, OPTIONS_OF.call);
-  return itemsOfPages((pageToken) => cluster.list({ ...options, prefix, pageToken }), (page) => page.entries);
-}
-function scanKeys(cluster, prefix, options) {
-  checkArguments("scanKeys", { prefix }, options, OPTIONS_OF.call);
-  return itemsOfPages((pageToken) => cluster.keys({ ...options, prefix, pageToken }), (page) => page.keys.map(({ key }) => key));
-}
-function scanHistory(cluster, key, options) {
-  checkArguments("history", { key }, options, OPTIONS_OF.call);
-  return itemsOfPages((pageToken) => cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken }), (page) => page.entries);
-}
-async function* itemsOfPages(readPage, itemsOf) {
-  let pageToken;
-  do {
-    const page = await readPage(pageToken);
-    yield* itemsOf(page);
-    pageToken = page.nextPageToken ?? undefined;
-  } while (pageToken !== undefined);
-}
-
-// src/concurrency/waiting-list.ts
-class WaitingList {
-  #waiters = new Set;
-  get size() {
-    return this.#waiters.size;
-  }
-  get first() {
-    return this.#waiters.values().next().value?.request;
-  }
-  wait(operation, request, onUnused) {
-    const { promise, resolve: admit } = promiseWithResolvers();
-    const waiter = { request, admit };
-    this.#waiters.add(waiter);
-    return operation.race(promise).catch((error) => {
-      if (!this.#waiters.delete(waiter))
-        onUnused?.();
-      throw error;
-    });
-  }
-  admitFirst() {
-    const [first] = this.#waiters;
-    if (first === undefined)
-      return false;
-    this.#waiters.delete(first);
-    first.admit();
-    return true;
-  }
-}
-
-// src/concurrency/keyed-mutex.ts
-var MAX_WAITING = 1e4;
-
-class KeyedMutex {
-  what;
-  #held = new Map;
-  #waiting = 0;
-  constructor(what = "locks") {
-    this.what = what;
-  }
-  get waiting() {
-    return this.#waiting;
-  }
-  isHeld(name) {
-    return this.#held.has(name);
-  }
-  waitingFor(name) {
-    return this.#held.get(name)?.size ?? 0;
-  }
-  take(name, operation) {
-    if (this.#waiting >= MAX_WAITING) {
-      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
-    this.#waiting++;
-    const waiters = this.#held.get(name);
-    if (waiters === undefined) {
-      this.#held.set(name, new WaitingList);
-      return this.#holding(name);
-    }
-    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
-      this.#waiting--;
-      throw error;
-    });
-  }
-  #holding(name) {
-    let isHeld = true;
-    const release = () => {
-      if (!isHeld)
-        return;
-      isHeld = false;
-      this.#waiting--;
-      this.#passOn(name);
-    };
-    return { [disposeSymbol]: release };
-  }
-  #passOn(name) {
-    if (this.#held.get(name)?.admitFirst() === false)
-      this.#held.delete(name);
-  }
-}
-
 // src/portable/update-pacer.ts
 var REST_RATIO = { alone: 0.1, contended: 3 };
 var PAUSE_MS = { min: 100, max: 200 };
@@ -1683,371 +1586,6 @@ function contentionError(key, conflicts, cause) {
   return new HedgerowError("conflict", message, { cause, key, current: cause.current });
 }
 
-// src/concurrency/callback-queue.ts
-class CallbackQueue {
-  #last = null;
-  run(call) {
-    const ended = (this.#last?.then(call) ?? call()).then(() => {
-      if (this.#last === ended)
-        this.#last = null;
-    });
-    this.#last = ended;
-    return ended;
-  }
-}
-
-// src/portable/mirror-callbacks.ts
-class MirrorCallbacks {
-  options;
-  logError;
-  closed;
-  #waiting = new Map;
-  #isNotifying = false;
-  #reports = new CallbackQueue;
-  constructor(options, logError, closed) {
-    this.options = options;
-    this.logError = logError;
-    this.closed = closed;
-  }
-  notify(changes) {
-    if (this.options.onChange === undefined)
-      return;
-    for (const change of changes) {
-      const { key, previous } = this.#waiting.get(change.key) ?? change;
-      if (previous === undefined && change.entry === undefined)
-        this.#waiting.delete(key);
-      else
-        this.#waiting.set(key, { key, entry: change.entry, previous });
-    }
-    if (!this.#isNotifying)
-      this.#notifyWaiting();
-  }
-  report(error) {
-    if (error.code !== "stopped")
-      this.logError(error);
-    return this.#reports.run(async () => {
-      try {
-        await this.options.onError?.(error);
-      } catch (thrown) {
-        this.logError(callbackError("onError", thrown));
-      }
-    });
-  }
-  async #notifyWaiting() {
-    this.#isNotifying = true;
-    while (this.#waiting.size > 0 && !this.closed.aborted) {
-      const changes = [...this.#waiting.values()];
-      this.#waiting.clear();
-      try {
-        await this.options.onChange?.(changes);
-      } catch (error) {
-        await this.report(callbackError("onChange", error));
-      }
-    }
-    this.#isNotifying = false;
-  }
-}
-function callbackError(name, cause) {
-  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${messageOf(cause)}`, {
-    cause
-  });
-}
-
-// src/portable/mirror.ts
-var MAX_LAG_MS = 5000;
-var SYNC_TIMEOUT_MS = 30000;
-var PAUSE_MS2 = { first: 100, longest: 5000 };
-async function openMirror(source, options = {}) {
-  const { background, timeoutMs, signal } = options;
-  if (background)
-    refuseWait("mirror", { timeoutMs, signal });
-  const mirror = new WatchMirror(source, options);
-  return background ? mirror.openInBackground() : await mirror.open();
-}
-function logMirrorError(logger, prefix, error) {
-  const { stack } = thrownFields(error.code === "handler_failed" ? error.cause : null);
-  logger.warn("a mirror has failed", { prefix, ...errorFields(error), ...stack && { stack } });
-}
-
-class WatchMirror {
-  source;
-  options;
-  #entries = new Map;
-  #pending = new Map;
-  #isSnapshot = true;
-  #cursor;
-  #freshUntil = Infinity;
-  #lagTimer = null;
-  #error = null;
-  #failures = new Set;
-  #opening = null;
-  #closed = new AbortController;
-  #callbacks;
-  #following = Promise.resolve();
-  constructor(source, options) {
-    this.source = source;
-    this.options = options;
-    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
-  }
-  async open() {
-    let __stack = [];
-    try {
-      const { clock } = this.source.runtime;
-      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
-      this.#opening = promiseWithResolvers();
-      this.#following = this.#follow();
-      try {
-        await operation.race(this.#opening.promise);
-        return this;
-      } catch (error) {
-        const cause = this.#error;
-        await this.close();
-        if (cause === null || !HedgerowError.is(error, "timeout"))
-          throw error;
-        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  openInBackground() {
-    this.#error = new HedgerowError("unavailable", "mirror: no copy has arrived yet: wait until it is synced");
-    this.#following = this.#follow();
-    return this;
-  }
-  get synced() {
-    return !this.#closed.signal.aborted && this.error === null;
-  }
-  get error() {
-    if (this.#error !== null || this.#freshUntil === Infinity)
-      return this.#error;
-    return this.source.runtime.clock.now() < this.#freshUntil ? null : lagError();
-  }
-  close() {
-    this.#closed.abort();
-    this.#setFreshUntil(Infinity);
-    this.#error = null;
-    return this.#following;
-  }
-  [Symbol.asyncDispose]() {
-    return this.close();
-  }
-  get size() {
-    return this.#entries.size;
-  }
-  get(key) {
-    return this.#entries.get(key);
-  }
-  has(key) {
-    return this.#entries.has(key);
-  }
-  keys() {
-    return this.#entries.keys();
-  }
-  values() {
-    return this.#entries.values();
-  }
-  entries() {
-    return this.#entries.entries();
-  }
-  [Symbol.iterator]() {
-    return this.#entries.entries();
-  }
-  forEach(visit, self) {
-    for (const [key, entry] of this.#entries)
-      visit.call(self, entry, key, this);
-  }
-  async #follow() {
-    const { clock, random } = this.source.runtime;
-    const { signal } = this.#closed;
-    const onOutage = (error) => this.#fail(error);
-    for (let failures = 0;!signal.aborted; failures++) {
-      try {
-        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
-          if (signal.aborted)
-            return;
-          this.#receive(batch);
-          if (batch.synced)
-            failures = 0;
-        }
-      } catch (error) {
-        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
-          return;
-      }
-      const pauseMs = backoffMs(random, failures, PAUSE_MS2.first, PAUSE_MS2.longest);
-      const ended = anySignal(signal, this.source.shutdown);
-      await sleep(clock, pauseMs, ended.signal).catch(() => {});
-      ended.leave();
-    }
-  }
-  #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
-    for (const entry of entries) {
-      if (entry.deleted && !this.#entries.has(entry.key))
-        this.#pending.delete(entry.key);
-      else
-        this.#pending.set(entry.key, entry);
-    }
-    this.#cursor = cursor;
-    if (error !== undefined)
-      this.#fail(error);
-    const now = this.source.runtime.clock.now();
-    if (!synced) {
-      if (this.#error === null && this.#opening === null && now + MAX_LAG_MS < this.#freshUntil)
-        this.#setFreshUntil(now + MAX_LAG_MS);
-      return;
-    }
-    const changes = this.#applyPending();
-    if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
-      this.#error = null;
-      this.#failures.clear();
-      this.#setFreshUntil(freshUntil);
-    }
-    if (this.#opening !== null)
-      this.#opening.resolve();
-    else
-      this.#callbacks.notify(changes);
-    this.#opening = null;
-  }
-  #setFreshUntil(time) {
-    const { clock } = this.source.runtime;
-    this.#freshUntil = time;
-    this.#lagTimer?.cancel();
-    if (time === Infinity)
-      return;
-    this.#lagTimer = clock.schedule(Math.max(0, time - clock.now()), () => this.#fail(lagError()));
-  }
-  #applyPending() {
-    const changes = [];
-    const apply = (key, entry) => {
-      const previous = this.#entries.get(key);
-      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
-        return;
-      if (entry === undefined)
-        this.#entries.delete(key);
-      else
-        this.#entries.set(key, entry);
-      changes.push({ key, entry, previous });
-    };
-    if (this.#isSnapshot) {
-      for (const key of this.#entries.keys())
-        if (!this.#pending.has(key))
-          apply(key, undefined);
-    }
-    for (const [key, entry] of this.#pending)
-      apply(key, entry.deleted ? undefined : entry);
-    this.#pending.clear();
-    this.#isSnapshot = false;
-    return changes;
-  }
-  #recover(error) {
-    this.#fail(error);
-    if (error.code === "expired") {
-      this.#cursor = undefined;
-      this.#pending.clear();
-      this.#isSnapshot = true;
-      return true;
-    }
-    this.#opening?.reject(error);
-    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown.aborted;
-  }
-  #fail(error) {
-    this.#setFreshUntil(Infinity);
-    this.#error = error;
-    if (this.#failures.has(error.code))
-      return;
-    this.#failures.add(error.code);
-    if (this.#opening === null)
-      this.#callbacks.report(error);
-    else if (error.code === "overloaded")
-      this.source.logError(error);
-  }
-}
-function lagError() {
-  const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1000} s old`;
-  const fix = "check the node, the network and this process's event loop, or write less to the prefix";
-  return new HedgerowError("unavailable", `${problem}: ${fix}`);
-}
-
-// src/observe/format.ts
-function withFields(message, fields) {
-  const head = oneLine(message);
-  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
-  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
-}
-var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
-function quoted(text) {
-  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
-}
-function oneLine(text) {
-  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
-}
-var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
-function hasControl(text) {
-  return text.search(CONTROL) !== -1;
-}
-function escapeCharacter(character) {
-  if (character === `
-`)
-    return "\\n";
-  if (character === "\t")
-    return "\\t";
-  if (character === "\r")
-    return "\\r";
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-}
-var stderrLogger = {
-  debug() {},
-  info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
-};
-
-// src/observe/logger.ts
-var silentLogger = {
-  debug() {},
-  info() {},
-  warn() {},
-  error() {}
-};
-function guardedLogger(logger, fallback) {
-  const logAt = (level) => (...line) => {
-    try {
-      logger[level](...line);
-    } catch (error) {
-      const [message, fields] = line;
-      fallback[level](message, { ...fields, loggerError: messageOf(error) });
-    }
-  };
-  return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };
-}
-
-// src/observe/rate-limited-warner.ts
-var SILENCE_MS = 1e4;
-
-class RateLimitedWarner {
-  clock;
-  logger;
-  #kinds = new Map;
-  constructor(clock, logger) {
-    this.clock = clock;
-    this.logger = logger;
-  }
-  warn(kind, message, fields) {
-    const now = this.clock.now();
-    const known = this.#kinds.get(kind);
-    const times = (known?.times ?? 0) + 1;
-    if (known !== undefined && now - known.warnedAt < SILENCE_MS) {
-      known.times = times;
-      this.logger.debug(message, fields);
-      return;
-    }
-    this.#kinds.set(kind, { warnedAt: now, times: 0 });
-    this.logger.warn(message, times === 1 ? fields : { ...fields, times });
-  }
-}
-
 // src/portable/with-claim.ts
 async function withClaim(acquisition, work) {
   const held = await acquisition;
@@ -2066,6 +1604,83 @@ function withPermitOf(acquire, newOwner) {
     checkArguments("withPermit", { work }, options, OPTIONS_OF.acquirePermit);
     return await withClaim(acquire({ ...options, owner: options?.owner ?? newOwner() }), work);
   };
+}
+
+// src/runtime/signal-listener.ts
+var STOP_LIMIT_MS = 8000;
+var ERRORS_MS = 100;
+var UNCAUGHT = ["uncaughtException", "unhandledRejection"];
+var ALL_LISTENERS = Symbol.for("hedgerow.signal-listeners");
+function allListeners() {
+  const shared = globalThis;
+  shared[ALL_LISTENERS] ??= { functions: new WeakSet, stopping: new Set };
+  return shared[ALL_LISTENERS];
+}
+function isProgramListener(listener) {
+  return !allListeners().functions.has(listener);
+}
+function programListens(signal) {
+  return globalThis.process.listeners(signal).filter(isProgramListener).length > signalExitListeners();
+}
+
+class SignalListener {
+  clock;
+  signals;
+  onSignal;
+  #signaledAt = null;
+  constructor(clock, signals, onSignal) {
+    this.clock = clock;
+    this.signals = signals;
+    this.onSignal = onSignal;
+    allListeners().functions.add(onSignal);
+  }
+  listen(order) {
+    const { process: process2 } = globalThis;
+    const listener = this.onSignal;
+    for (const signal of this.signals.filter((each) => !isIgnored(each))) {
+      if (order === "first")
+        process2.prependListener(signal, listener);
+      else
+        process2.on(signal, listener);
+    }
+  }
+  unlisten() {
+    for (const signal of this.signals)
+      globalThis.process.off(signal, this.onSignal);
+  }
+  stopAndEnd(signal, stop, extraMs) {
+    const now = this.clock.now();
+    if (this.#signaledAt === null) {
+      this.#signaledAt = now;
+      allListeners().stopping.add(this);
+      this.clock.schedule(STOP_LIMIT_MS + extraMs, () => this.#end(signal));
+      stop().then(() => this.#end(signal));
+    } else if (now - this.#signaledAt >= SAME_SIGNAL_MS) {
+      this.#end(signal);
+    }
+  }
+  #end(signal) {
+    const { stopping } = allListeners();
+    this.unlisten();
+    stopping.delete(this);
+    if (stopping.size === 0)
+      endBySignal(signal);
+  }
+}
+async function stopDespiteErrors(clock, stops) {
+  const { process: process2 } = globalThis;
+  for (const event of UNCAUGHT)
+    process2.on(event, printUnlessInterrupted);
+  await Promise.allSettled(stops.map((stop) => stop()));
+  clock.schedule(ERRORS_MS, () => {
+    for (const event of UNCAUGHT)
+      process2.off(event, printUnlessInterrupted);
+  });
+}
+function printUnlessInterrupted(error) {
+  const reason = isError(error) && error.name === "AbortError" ? error.cause : error;
+  if (!(isError(reason) && reason.name === "HedgerowError"))
+    console.error(error);
 }
 
 // src/runtime/real-time.ts
@@ -2210,178 +1825,73 @@ function jumpDetector(leaseClock) {
   return () => leadMs() - firstLeadMs > SUSPEND_MS;
 }
 
-// src/portable/held-task.ts
-var PAUSE_MS3 = { first: 1000, longest: 60000 };
-var KEEPS_FAILING_FROM = 5;
-var STABLE_MS = 60000;
-
-class HeldTask {
-  name;
-  options;
-  task;
-  #end = new AbortController;
-  #running = Promise.resolve();
-  #failingUnder = null;
-  #attemptBegan = null;
-  constructor(name, options, task) {
-    this.name = name;
-    this.options = options;
-    this.task = task;
-  }
-  get keepsFailing() {
-    return this.#failingUnder?.aborted === false && !this.#isStable();
-  }
-  begin(held, pauses = 0) {
-    this.#running = this.#running.then(() => this.#run(held, pauses));
-    return this.#running;
-  }
-  end() {
-    this.#end.abort();
-  }
-  async #run(held, earlierPauses) {
-    const { runtime, onFailure, onKeepsFailing } = this.options;
-    const { signal } = anySignal(held, this.#end.signal);
-    let failures = 0;
-    let pauses = earlierPauses;
-    while (!signal.aborted) {
-      this.#attemptBegan = runtime.clock.now();
-      const hasFailed = await this.#attempt(signal);
-      if (this.#isStable())
-        [failures, pauses] = [0, 0];
-      this.#attemptBegan = null;
-      if (!hasFailed)
-        break;
-      const pauseMs = backoffMs(runtime.random, pauses++, PAUSE_MS3.first, PAUSE_MS3.longest);
-      this.#failingUnder = ++failures >= KEEPS_FAILING_FROM ? signal : null;
-      onFailure?.();
-      if (this.keepsFailing)
-        onKeepsFailing?.({ pauseMs, pauses });
-      await sleep(runtime.clock, pauseMs, signal).catch(() => {});
+// src/client/close-on-signal.ts
+class SignaledClients {
+  #clients = new Set;
+  #justRemoved = new Set;
+  #clock = webRuntime().clock;
+  #listener = new SignalListener(this.#clock, ["SIGTERM", "SIGINT"], (signal) => this.#onSignal(signal));
+  add(client) {
+    if (this.#clients.size === 0) {
+      this.#listener.listen("first");
+      globalThis.process.on("removeListener", this.#onListenerRemoved);
     }
-    this.#failingUnder = null;
+    this.#clients.add(client);
   }
-  async #attempt(held) {
-    const failed = new AbortController;
-    const { signal } = anySignal(held, failed.signal);
-    try {
-      rejectGenerator("task", await this.task(signal));
-      return false;
-    } catch (error) {
-      const wasHeld = !signal.aborted;
-      if (!wasHeld && isAbortError(signal, error))
-        return false;
-      failed.abort(new HedgerowError("canceled", "the task has failed"));
-      this.options.logger.error("task failed", { task: this.name, ...thrownFields(error) });
-      return wasHeld;
-    }
+  delete(client) {
+    this.#clients.delete(client);
+    if (this.#clients.size > 0)
+      return;
+    this.#listener.unlisten();
+    globalThis.process.off("removeListener", this.#onListenerRemoved);
   }
-  #isStable() {
-    const began = this.#attemptBegan;
-    return began !== null && this.options.runtime.clock.now() - began >= STABLE_MS;
-  }
-}
-function isAbortError({ reason }, error) {
-  try {
-    return error === reason || isError(error) && (error.name === "AbortError" || error.cause === reason) || HedgerowError.is(error, "canceled", "stopped", "claim_lost", "fenced", "outcome_unknown") || HedgerowError.is(error, "not_leader", "moved");
-  } catch {
-    return false;
+  #onListenerRemoved = (event, listener) => {
+    if (!isProgramListener(listener))
+      return;
+    this.#justRemoved.add(event);
+    Promise.resolve().then(() => this.#justRemoved.delete(event));
+  };
+  #onSignal(signal) {
+    const clients = [...this.#clients];
+    const closes = clients.map(({ close }) => close);
+    const closeAll = () => stopDespiteErrors(this.#clock, closes);
+    const graceMs = Math.max(0, ...clients.map((client) => client.graceMs()));
+    if (programListens(signal) || this.#justRemoved.has(signal))
+      closeAll();
+    else
+      this.#listener.stopAndEnd(signal, closeAll, graceMs);
   }
 }
-function rejectGenerator(what, result) {
-  if (!Object.prototype.toString.call(result).endsWith("Generator]"))
-    return;
-  throw usageError(`the ${what} returned a generator, which nobody runs: remove the * and yield`);
-}
-function untilEnded(clock, tasks, limitMs) {
-  if (tasks.length === 0)
-    return null;
-  return new Promise((resolve) => {
-    const limit = clock.schedule(limitMs, resolve);
-    Promise.allSettled(tasks).then(() => {
-      limit.cancel();
-      resolve();
-    });
-  });
+var signaledClients = null;
+function closeAtSignals(client, closed) {
+  signaledClients ??= new SignaledClients;
+  signaledClients.add(client);
+  onAbort(closed, () => signaledClients?.delete(client));
 }
 
-// src/portable/locked-tasks.ts
-var STOP_MS = 1000;
-var PAUSE_MS4 = { first: 1000, longest: 1e4 };
-var YIELD_EVERY_MS = 300000;
-
-class LockedTasks {
-  options;
-  #loops = new Map;
-  constructor(options) {
-    this.options = options;
-  }
-  add(lock, task) {
-    const end = new AbortController;
-    const loop = this.#run(lock, task, end.signal).finally(() => this.#loops.delete(end));
-    this.#loops.set(end, loop);
-    return () => end.abort();
-  }
-  stop() {
-    for (const end of this.#loops.keys())
-      end.abort();
-    return untilEnded(this.options.runtime.clock, [...this.#loops.values()], STOP_MS);
-  }
-  async #run(lock, task, ended) {
-    const { runtime, logger } = this.options;
-    const { clock, random } = runtime;
-    const name = `whileLocked ${lock.name}`;
-    const pause = (ms) => sleep(clock, ms, ended).catch(() => {});
-    let state = { pauses: 0, mayYieldAt: Number.NEGATIVE_INFINITY };
-    for (let failures = 0;!ended.aborted; ) {
-      try {
-        const work = (held) => this.#runWhileHeld(name, held, task, ended, state);
-        const backoff = await withClaim(lock.acquire({ signal: ended }), work);
-        if (backoff === null)
-          continue;
-        state = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
-        failures = 0;
-        await pause(backoff.pauseMs);
-      } catch (error) {
-        if (ended.aborted)
-          return;
-        const fields = { task: name, ...errorFields(error) };
-        if (fields.code === "claim_lost") {
-          logger.warn("a task has lost its lock: waiting for it again", fields);
-          state = { ...state, pauses: 0 };
-          failures = 0;
-        } else {
-          logger.warn("a task cannot acquire its lock: trying again", fields);
-          await pause(backoffMs(random, failures++, PAUSE_MS4.first, PAUSE_MS4.longest));
-        }
-      }
-    }
-  }
-  async #runWhileHeld(name, held, task, ended, { pauses, mayYieldAt }) {
-    const { runtime, logger } = this.options;
-    const { signal, leave } = anySignal(held.signal, ended);
-    let yielded = null;
-    const onKeepsFailing = (backoff) => {
-      if (runtime.clock.now() < mayYieldAt)
-        return;
-      logger.warn("a task keeps failing: releasing its lock for other waiters", { task: name });
-      yielded = backoff;
-      running.end();
-    };
-    const running = new HeldTask(name, { ...this.options, onKeepsFailing }, (signal) => task({ name: held.name, token: held.token, signal }));
-    await running.begin(signal, pauses);
-    if (yielded === null && !signal.aborted)
-      await new Promise((resolve) => onAbort(signal, resolve));
-    leave();
-    return yielded;
-  }
+// src/client/reject-after-turn.ts
+async function rejectAfterTurn(clock, error) {
+  await sleep(clock, 0);
+  throw error;
 }
 
-// src/client/transport/calls.ts
+// src/client/transport/connection.ts
+import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
 import {
-  create as create4,
-  isMessage as isMessage2
-} from "@bufbuild/protobuf";
-import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+  createMethodSerializationLookup,
+  encodeEnvelope,
+  readAllBytes
+} from "@connectrpc/connect/protocol";
+import { createTransport } from "@connectrpc/connect/protocol-connect";
+
+// src/rpc/errors.ts
+import { create as create2 } from "@bufbuild/protobuf";
+import { Code as Code2, ConnectError } from "@connectrpc/connect";
+import {
+  codeToHttpStatus,
+  errorFromJsonBytes,
+  errorToJson
+} from "@connectrpc/connect/protocol-connect";
 
 // src/gen/hedgerow/v1/hedgerow_pb.ts
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -2537,385 +2047,6 @@ var DeliveryKind;
 })(DeliveryKind ||= {});
 var DeliveryKindSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 0);
 var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
-
-// src/rpc/acknowledgement.ts
-var FIELDS = {
-  "hedgerow.v1.AppendResponse": "timestamp",
-  "hedgerow.v1.AcquirePermitResponse": "outcome",
-  "hedgerow.v1.PutResponse": "timestamp",
-  "hedgerow.v1.TransactResponse": "timestamp",
-  "hedgerow.v1.ListResponse": "cursor",
-  "hedgerow.v1.AcquireSemaphoreResponse": "owner",
-  "hedgerow.v1.StatusResponse": "node"
-};
-function checkAcknowledgement(reply) {
-  const field = FIELDS[reply.$typeName];
-  if (field === undefined || reply[field])
-    return reply;
-  throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
-}
-
-// src/observe/trace-context.ts
-var storage = null;
-function inCurrentTrace(run) {
-  return storage === null ? run : storage.bind(run);
-}
-
-// src/concurrency/deadlines.ts
-var SCAN_AHEAD_MS = 5;
-var EXPIRED_PER_TURN = 100;
-
-class Deadlines {
-  clock;
-  #entries = new Set;
-  #soon = [];
-  #scanAt = Number.POSITIVE_INFINITY;
-  #timer = null;
-  #firesAt = Number.POSITIVE_INFINITY;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  add(entry) {
-    this.#entries.add(entry);
-    if (entry.deadline < this.#scanAt)
-      this.#scanAt = entry.deadline;
-    if (entry.deadline < this.#firesAt)
-      this.#arm(entry.deadline);
-  }
-  delete(entry) {
-    if (this.#entries.delete(entry) && this.#entries.size === 0)
-      this.#clear();
-  }
-  get open() {
-    return this.#entries;
-  }
-  #arm(at) {
-    this.#timer?.cancel();
-    this.#firesAt = at;
-    this.#timer = this.clock.schedule(at - this.clock.now(), () => this.#fire());
-  }
-  #disarm() {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#firesAt = Number.POSITIVE_INFINITY;
-  }
-  #clear() {
-    this.#disarm();
-    if (this.#soon.length > 0)
-      this.#soon = [];
-    this.#scanAt = Number.POSITIVE_INFINITY;
-  }
-  #fire() {
-    this.#disarm();
-    const now = this.clock.now();
-    if (this.#scanAt <= now && this.#soonestAt > now)
-      this.#scan(now + SCAN_AHEAD_MS);
-    const due = [];
-    while (this.#soonestAt <= now && due.length < EXPIRED_PER_TURN) {
-      const entry = this.#soon.pop();
-      if (this.#entries.delete(entry))
-        due.push(entry);
-    }
-    const next = Math.min(this.#soonestAt, this.#scanAt);
-    if (this.#entries.size === 0)
-      this.#clear();
-    else if (next < Number.POSITIVE_INFINITY)
-      this.#arm(Math.max(now, next));
-    for (const entry of due)
-      entry.expire();
-  }
-  get #soonestAt() {
-    return this.#soon.at(-1)?.deadline ?? Number.POSITIVE_INFINITY;
-  }
-  #scan(until) {
-    const soon = [];
-    let scanAt = Number.POSITIVE_INFINITY;
-    for (const entry of this.#entries) {
-      if (entry.deadline <= until)
-        soon.push(entry);
-      else if (entry.deadline < scanAt)
-        scanAt = entry.deadline;
-    }
-    this.#soon = soon.sort((a, b) => a.deadline - b.deadline).reverse();
-    this.#scanAt = scanAt;
-  }
-}
-
-// src/concurrency/event-loop-budget.ts
-var TURN_MS = 10;
-var MESSAGE_BYTES = 64 * 1024;
-var streamBudgets = new WeakMap;
-var callBudgets = new WeakMap;
-function shared(all, clock) {
-  const known = all.get(clock);
-  if (known !== undefined)
-    return known;
-  const budget = new EventLoopBudget(clock);
-  all.set(clock, budget);
-  return budget;
-}
-
-class EventLoopBudget {
-  clock;
-  onUsedUp = null;
-  #endsAt = null;
-  #waiting = new Set;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  static ofStreams(clock) {
-    return shared(streamBudgets, clock);
-  }
-  static ofCalls(clock) {
-    return shared(callBudgets, clock);
-  }
-  hasTime() {
-    this.#endsAt ??= this.#start();
-    return this.clock.now() < this.#endsAt;
-  }
-  waitIfSpent() {
-    if (this.hasTime())
-      return;
-    return new Promise((resolve) => void this.#waiting.add(resolve));
-  }
-  #start() {
-    this.clock.schedule(0, () => {
-      this.#endsAt = null;
-      if (this.#waiting.size === 0)
-        return;
-      this.onUsedUp?.();
-      this.#resumeWaiting();
-    });
-    return this.clock.now() + TURN_MS;
-  }
-  async #resumeWaiting() {
-    const endsAt = this.#start();
-    this.#endsAt = endsAt;
-    for (const resume of this.#waiting) {
-      this.#waiting.delete(resume);
-      resume();
-      await null;
-      if (this.clock.now() >= endsAt)
-        return;
-    }
-  }
-}
-
-// src/concurrency/call-limiter.ts
-var MIB = 1024 * 1024;
-var CALL_BOUNDS = {
-  running: 1024,
-  runningBytes: 64 * MIB,
-  waiting: 65536,
-  waitingBytes: 256 * MIB
-};
-var MAX_WAIT_FRACTION = 0.9;
-
-class CallLimiter {
-  clock;
-  bounds;
-  #running = 0;
-  #runningBytes = 0;
-  #waiting = 0;
-  #waitingBytes = 0;
-  #first = null;
-  #last = null;
-  #isStarting = false;
-  #deadlines;
-  #budget;
-  constructor(clock, shutdown, bounds = CALL_BOUNDS) {
-    this.clock = clock;
-    this.bounds = bounds;
-    this.#deadlines = new Deadlines(clock);
-    this.#budget = EventLoopBudget.ofCalls(clock);
-    onAbort(shutdown, () => {
-      while (this.#first !== null)
-        this.#first.cancel();
-    });
-  }
-  run(operation, bytes, work, bind = inCurrentTrace) {
-    return new Promise((resolve, reject) => {
-      operation.check();
-      if (this.#mayStartNow(bytes))
-        return this.#start({ bytes, work, resolve, reject });
-      this.#checkCapacity(operation, bytes);
-      this.#push(operation, { bytes, work: bind(work), resolve, reject });
-      this.#startNext();
-    });
-  }
-  #mayStartNow(bytes) {
-    const isFirst = this.#waiting === 0 && !this.#isStarting;
-    return isFirst && this.#fits(bytes) && this.#budget.hasTime();
-  }
-  #start({ work, bytes, resolve, reject }) {
-    this.#running++;
-    this.#runningBytes += bytes;
-    const end = () => {
-      this.#running--;
-      this.#runningBytes -= bytes;
-      if (this.#waiting > 0)
-        this.#startNext();
-    };
-    let running;
-    try {
-      running = work();
-    } catch (error) {
-      running = Promise.reject(error);
-    }
-    running.then((result) => {
-      end();
-      resolve(result);
-    }, (error) => {
-      end();
-      reject(error);
-    });
-  }
-  #checkCapacity({ what }, bytes) {
-    const { waiting, waitingBytes } = this.bounds;
-    const isFull = this.#waiting >= waiting;
-    if (!isFull && (this.#waiting === 0 || this.#waitingBytes + bytes <= waitingBytes))
-      return;
-    const message = `${what}: ${this.#waiting} calls are waiting here already: try again later`;
-    throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
-  }
-  #push(operation, work) {
-    const { callerSignal, deadline, timeoutMs } = operation;
-    const fail = (error) => {
-      this.#leave(call);
-      work.reject(error);
-    };
-    const cancel = () => fail(operation.ended ?? notStartedError(operation));
-    const call = {
-      ...work,
-      next: null,
-      isOver: false,
-      deadline: deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs,
-      expire: () => fail(notStartedError(operation)),
-      cancel,
-      unfollow: callerSignal && onAbort(callerSignal, cancel)
-    };
-    if (this.#last === null)
-      this.#first = call;
-    else
-      this.#last.next = call;
-    this.#last = call;
-    this.#waiting++;
-    this.#waitingBytes += call.bytes;
-    this.#deadlines.add(call);
-  }
-  #leave(call) {
-    call.isOver = true;
-    for (let first = this.#first;first?.isOver === true; first = this.#first) {
-      this.#first = first.next;
-      first.next = null;
-    }
-    if (this.#first === null)
-      this.#last = null;
-    this.#waiting--;
-    this.#waitingBytes -= call.bytes;
-    this.#deadlines.delete(call);
-    call.unfollow?.();
-  }
-  async #startNext() {
-    if (this.#isStarting)
-      return;
-    this.#isStarting = true;
-    for (let call = this.#next();call !== null; call = this.#next()) {
-      const turn = this.#budget.waitIfSpent();
-      if (turn !== undefined) {
-        await turn;
-        continue;
-      }
-      if (call.deadline <= this.clock.now()) {
-        call.expire();
-      } else {
-        this.#leave(call);
-        this.#start(call);
-      }
-      await null;
-    }
-    this.#isStarting = false;
-  }
-  #next() {
-    return this.#first !== null && this.#fits(this.#first.bytes) ? this.#first : null;
-  }
-  #fits(bytes) {
-    if (this.#running === 0)
-      return true;
-    const { running, runningBytes } = this.bounds;
-    return this.#running < running && this.#runningBytes + bytes <= runningBytes;
-  }
-}
-function notStartedError({ what, timeoutMs }) {
-  const waitedMs = Math.round(MAX_WAIT_FRACTION * timeoutMs);
-  const message = `${what}: not started within ${waitedMs} ms: make fewer calls at once`;
-  return new HedgerowError("overloaded", message);
-}
-
-// src/rpc/limits.ts
-var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
-var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
-var MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
-var SLOWEST_RATE = 0.95;
-
-// src/rpc/refusals.ts
-function isPermanentRefusal({ code, key, current }, conditions = []) {
-  if (code !== "conflict")
-    return code === "fenced";
-  const failed = conditions.find((condition) => key === undefined || condition.key === key);
-  if (failed === undefined || current === undefined)
-    return false;
-  return failed.version !== "" && failed.version !== NO_APPEND_ID;
-}
-function interruptedError(what, reason) {
-  if (isOutcomeUnknown(reason) || reason.code === "canceled" || reason.code === "stopped")
-    return reason;
-  const message = `${what}: interrupted (${reason.message}): check whether the call took effect`;
-  return new HedgerowError("outcome_unknown", message, { cause: reason });
-}
-
-// src/runtime/async-context.ts
-class AsyncContext {
-  #storage = null;
-  get current() {
-    return this.#storage?.getStore();
-  }
-  run(value, work) {
-    if (this.#storage === null) {
-      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
-      if (hooks === undefined)
-        return work();
-      this.#storage = new hooks.AsyncLocalStorage;
-    }
-    return this.#storage.run(value, work);
-  }
-}
-function inCurrentContext(work) {
-  const { promise: started, resolve: start } = promiseWithResolvers();
-  const result = started.then(work);
-  return () => {
-    start();
-    return result;
-  };
-}
-
-// src/client/transport/connection.ts
-import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
-import {
-  createMethodSerializationLookup,
-  encodeEnvelope,
-  readAllBytes
-} from "@connectrpc/connect/protocol";
-import { createTransport } from "@connectrpc/connect/protocol-connect";
-
-// src/rpc/errors.ts
-import { create as create2 } from "@bufbuild/protobuf";
-import { Code as Code2, ConnectError } from "@connectrpc/connect";
-import {
-  codeToHttpStatus,
-  errorFromJsonBytes,
-  errorToJson
-} from "@connectrpc/connect/protocol-connect";
 
 // src/gen/hedgerow/v1/peer_pb.ts
 import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
@@ -3350,122 +2481,817 @@ function reasonOf(thrown) {
   return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
 }
 
-// src/client/transport/older-releases.ts
-import { isMessage } from "@bufbuild/protobuf";
+// src/observe/format.ts
+function withFields(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+};
 
-// src/portable/version-text.ts
-function versionOf({ id, timestamp }) {
-  return id === NO_APPEND_ID ? `-@${timestamp}` : id;
-}
-
-// src/client/transport/older-releases.ts
-function fillVersions(response) {
-  for (const each of versionsIn(response))
-    each.version ||= versionOf({ id: each.id, timestamp: microsOf(each.timestamp) });
-}
-function versionsIn(response) {
-  if (isMessage(response, PutResponseSchema))
-    return [response];
-  if (isMessage(response, GetResponseSchema))
-    return response.entries;
-  return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
-}
-function attemptError(error, request, url) {
-  const { ifVersion } = request ?? {};
-  if (error.current !== NO_APPEND_ID || !ifVersion?.startsWith(`${NO_APPEND_ID}@`))
-    return error;
-  const problem = `put: ${url} is of an older release, which cannot compare versions of noAppend puts`;
-  return new HedgerowError("not_supported", `${problem}: update the node`);
-}
-
-// src/client/transport/idle-timeout.ts
-var IDLE_TIMEOUT_MS = 12000;
-function withIdleTimeout(http, clock, idleMs = IDLE_TIMEOUT_MS) {
-  function unlessIdle(url, arrival) {
-    return new Promise((resolve, reject) => {
-      const timer = clock.schedule(idleMs, () => reject(idleError(url, idleMs)));
-      const cancel = () => timer.cancel();
-      arrival.then(cancel, cancel);
-      arrival.then(resolve, reject);
-    });
-  }
-  function chunksOf(url, body) {
-    const chunks = body[Symbol.asyncIterator]();
-    const next = () => unlessIdle(url, chunks.next());
-    return { [Symbol.asyncIterator]: () => ({ next, throw: (error) => Promise.reject(error) }) };
-  }
-  return async (request, isStreamed) => {
-    const response = await unlessIdle(request.url, http(request, isStreamed));
-    return { ...response, body: chunksOf(request.url, response.body) };
+// src/observe/logger.ts
+var silentLogger = {
+  debug() {},
+  info() {},
+  warn() {},
+  error() {}
+};
+function guardedLogger(logger, fallback) {
+  const logAt = (level) => (...line) => {
+    try {
+      logger[level](...line);
+    } catch (error) {
+      const [message, fields] = line;
+      fallback[level](message, { ...fields, loggerError: messageOf(error) });
+    }
   };
-}
-function idleError(url, idleMs) {
-  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${idleMs / 1000} s`;
-  return new HedgerowError("timeout", `${problem}: check the node and the network`);
+  return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };
 }
 
-// src/client/transport/log-time.ts
-var VALID_MS = 45000;
-var FRESH_MS = 300000;
+// src/observe/rate-limited-warner.ts
+var SILENCE_MS = 1e4;
 
-class LogTime {
+class RateLimitedWarner {
   clock;
-  #reading = 0;
-  #readAt = Number.NEGATIVE_INFINITY;
+  logger;
+  #kinds = new Map;
+  constructor(clock, logger) {
+    this.clock = clock;
+    this.logger = logger;
+  }
+  warn(kind, message, fields) {
+    const now = this.clock.now();
+    const known = this.#kinds.get(kind);
+    const times = (known?.times ?? 0) + 1;
+    if (known !== undefined && now - known.warnedAt < SILENCE_MS) {
+      known.times = times;
+      this.logger.debug(message, fields);
+      return;
+    }
+    this.#kinds.set(kind, { warnedAt: now, times: 0 });
+    this.logger.warn(message, times === 1 ? fields : { ...fields, times });
+  }
+}
+
+// src/observe/thrown-fields.ts
+var MAX_ERRORS = 8;
+var MAX_STACK_LENGTH = 2000;
+function thrownFields(thrown) {
+  if (!isError(thrown))
+    return { error: textOf(thrown) };
+  try {
+    const errors = withCauses(thrown);
+    const isBare = thrown instanceof AggregateError && thrown.message === "";
+    const error = (isBare ? errors : [thrown]).map(textOf).join("; ");
+    return { error, stack: errors.map(stackOf).join(`
+caused by: `) };
+  } catch {
+    return { error: messageOf(thrown) };
+  }
+}
+function withCauses(thrown) {
+  const found = new Set([thrown]);
+  for (const error of found) {
+    if (!isError(error))
+      continue;
+    const inner = error instanceof AggregateError ? [error.errors].flat() : [];
+    for (const cause of [error.cause, ...inner])
+      if (cause !== undefined && found.size < MAX_ERRORS)
+        found.add(cause);
+  }
+  return [...found];
+}
+function stackOf(thrown) {
+  const text = textOf(thrown);
+  const stack = isError(thrown) && typeof thrown.stack === "string" ? thrown.stack : "";
+  const whole = stack.includes(text) ? stack : `${text}
+${stack}`.trimEnd();
+  return whole.slice(0, MAX_STACK_LENGTH);
+}
+function textOf(thrown) {
+  try {
+    const text = isError(thrown) ? thrown.message || thrown.name : thrown;
+    if (typeof text === "string")
+      return text;
+    if (typeof Bun !== "undefined")
+      return Bun.inspect(text, { compact: true });
+    return JSON.stringify(text) ?? String(text);
+  } catch {
+    return messageOf(thrown);
+  }
+}
+
+// src/portable/ephemeral-lock.ts
+var RETRY_MS = { first: 200, longest: 5000 };
+
+class EphemeralLock {
+  options;
+  #held = null;
+  #acquiring = null;
+  #unreportedLosses = 0;
+  constructor(options) {
+    this.options = options;
+  }
+  async held(what, call) {
+    let held = this.#held;
+    if (held === null || held.signal.aborted) {
+      let __stack = [];
+      try {
+        const operation = __using(__stack, new Operation(this.options.runtime.clock, what, call, Infinity), 0);
+        this.#acquiring ??= this.#acquire().finally(() => this.#acquiring = null);
+        held = await operation.race(this.#acquiring);
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
+      }
+    }
+    return held;
+  }
+  async #acquire() {
+    const { runtime, self, acquire } = this.options;
+    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
+    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
+    this.#held = held;
+    return held;
+  }
+  #onLoss({ signal }) {
+    const { logger, isStopping } = this.options;
+    if (isStopping())
+      return;
+    const message = "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
+    logger.warn(message, errorFields(signal.reason));
+    if (++this.#unreportedLosses === 1)
+      this.#report();
+  }
+  async #report() {
+    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
+    for (let failures = 0, pauseMs = 0;this.#unreportedLosses > 0; ) {
+      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {});
+      if (isStopping())
+        return;
+      const losses = this.#unreportedLosses;
+      try {
+        await onLost?.();
+        this.#unreportedLosses -= losses;
+      } catch (error) {
+        logger.warn("onEphemeralLost failed: calling it again", {
+          ...errorFields(error),
+          ...thrownFields(error)
+        });
+        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
+      }
+    }
+  }
+}
+
+// src/portable/held-task.ts
+var PAUSE_MS2 = { first: 1000, longest: 60000 };
+var KEEPS_FAILING_FROM = 5;
+var STABLE_MS = 60000;
+
+class HeldTask {
+  name;
+  options;
+  task;
+  #end = new AbortController;
+  #running = Promise.resolve();
+  #failingUnder = null;
+  #attemptBegan = null;
+  constructor(name, options, task) {
+    this.name = name;
+    this.options = options;
+    this.task = task;
+  }
+  get keepsFailing() {
+    return this.#failingUnder?.aborted === false && !this.#isStable();
+  }
+  begin(held, pauses = 0) {
+    this.#running = this.#running.then(() => this.#run(held, pauses));
+    return this.#running;
+  }
+  end() {
+    this.#end.abort();
+  }
+  async #run(held, earlierPauses) {
+    const { runtime, onFailure, onKeepsFailing } = this.options;
+    const { signal } = anySignal(held, this.#end.signal);
+    let failures = 0;
+    let pauses = earlierPauses;
+    while (!signal.aborted) {
+      this.#attemptBegan = runtime.clock.now();
+      const hasFailed = await this.#attempt(signal);
+      if (this.#isStable())
+        [failures, pauses] = [0, 0];
+      this.#attemptBegan = null;
+      if (!hasFailed)
+        break;
+      const pauseMs = backoffMs(runtime.random, pauses++, PAUSE_MS2.first, PAUSE_MS2.longest);
+      this.#failingUnder = ++failures >= KEEPS_FAILING_FROM ? signal : null;
+      onFailure?.();
+      if (this.keepsFailing)
+        onKeepsFailing?.({ pauseMs, pauses });
+      await sleep(runtime.clock, pauseMs, signal).catch(() => {});
+    }
+    this.#failingUnder = null;
+  }
+  async #attempt(held) {
+    const failed = new AbortController;
+    const { signal } = anySignal(held, failed.signal);
+    try {
+      rejectGenerator("task", await this.task(signal));
+      return false;
+    } catch (error) {
+      const wasHeld = !signal.aborted;
+      if (!wasHeld && isAbortError(signal, error))
+        return false;
+      failed.abort(new HedgerowError("canceled", "the task has failed"));
+      this.options.logger.error("task failed", { task: this.name, ...thrownFields(error) });
+      return wasHeld;
+    }
+  }
+  #isStable() {
+    const began = this.#attemptBegan;
+    return began !== null && this.options.runtime.clock.now() - began >= STABLE_MS;
+  }
+}
+function isAbortError({ reason }, error) {
+  try {
+    return error === reason || isError(error) && (error.name === "AbortError" || error.cause === reason) || HedgerowError.is(error, "canceled", "stopped", "claim_lost", "fenced", "outcome_unknown") || HedgerowError.is(error, "not_leader", "moved");
+  } catch {
+    return false;
+  }
+}
+function rejectGenerator(what, result) {
+  if (!Object.prototype.toString.call(result).endsWith("Generator]"))
+    return;
+  throw usageError(`the ${what} returned a generator, which nobody runs: remove the * and yield`);
+}
+function untilEnded(clock, tasks, limitMs) {
+  if (tasks.length === 0)
+    return null;
+  return new Promise((resolve) => {
+    const limit = clock.schedule(limitMs, resolve);
+    Promise.allSettled(tasks).then(() => {
+      limit.cancel();
+      resolve();
+    });
+  });
+}
+
+// src/portable/locked-tasks.ts
+var STOP_MS = 1000;
+var PAUSE_MS3 = { first: 1000, longest: 1e4 };
+var YIELD_EVERY_MS = 300000;
+
+class LockedTasks {
+  options;
+  #loops = new Map;
+  constructor(options) {
+    this.options = options;
+  }
+  add(lock, task) {
+    const end = new AbortController;
+    const loop = this.#run(lock, task, end.signal).finally(() => this.#loops.delete(end));
+    this.#loops.set(end, loop);
+    return () => end.abort();
+  }
+  stop() {
+    for (const end of this.#loops.keys())
+      end.abort();
+    return untilEnded(this.options.runtime.clock, [...this.#loops.values()], STOP_MS);
+  }
+  async #run(lock, task, ended) {
+    const { runtime, logger } = this.options;
+    const { clock, random } = runtime;
+    const name = `whileLocked ${lock.name}`;
+    const pause = (ms) => sleep(clock, ms, ended).catch(() => {});
+    let state = { pauses: 0, mayYieldAt: Number.NEGATIVE_INFINITY };
+    for (let failures = 0;!ended.aborted; ) {
+      try {
+        const work = (held) => this.#runWhileHeld(name, held, task, ended, state);
+        const backoff = await withClaim(lock.acquire({ signal: ended }), work);
+        if (backoff === null)
+          continue;
+        state = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
+        failures = 0;
+        await pause(backoff.pauseMs);
+      } catch (error) {
+        if (ended.aborted)
+          return;
+        const fields = { task: name, ...errorFields(error) };
+        if (fields.code === "claim_lost") {
+          logger.warn("a task has lost its lock: waiting for it again", fields);
+          state = { ...state, pauses: 0 };
+          failures = 0;
+        } else {
+          logger.warn("a task cannot acquire its lock: trying again", fields);
+          await pause(backoffMs(random, failures++, PAUSE_MS3.first, PAUSE_MS3.longest));
+        }
+      }
+    }
+  }
+  async #runWhileHeld(name, held, task, ended, { pauses, mayYieldAt }) {
+    const { runtime, logger } = this.options;
+    const { signal, leave } = anySignal(held.signal, ended);
+    let yielded = null;
+    const onKeepsFailing = (backoff) => {
+      if (runtime.clock.now() < mayYieldAt)
+        return;
+      logger.warn("a task keeps failing: releasing its lock for other waiters", { task: name });
+      yielded = backoff;
+      running.end();
+    };
+    const running = new HeldTask(name, { ...this.options, onKeepsFailing }, (signal) => task({ name: held.name, token: held.token, signal }));
+    await running.begin(signal, pauses);
+    if (yielded === null && !signal.aborted)
+      await new Promise((resolve) => onAbort(signal, resolve));
+    leave();
+    return yielded;
+  }
+}
+
+// src/portable/end-work.ts
+var WORK_STOP_MS = 5000;
+async function endWork(clock, logger, claims, why) {
+  const { promise: late, resolve } = promiseWithResolvers();
+  const limit = clock.schedule(WORK_STOP_MS, resolve);
+  await Promise.race([Promise.all(claims.map((claim) => claim.interrupt(why))), late]);
+  limit.cancel();
+  const outlasting = claims.filter((claim) => claim.hasWork);
+  for (const claim of outlasting)
+    claim.leaveToExpire(why);
+  if (outlasting.length === 0)
+    return;
+  const problem = `work has not ended ${WORK_STOP_MS / 1000} s after its signal, so its claim is left to expire`;
+  const fix = "end the work and release the claim when the signal aborts";
+  logger.warn(`${problem}: ${fix}`, { claim: outlasting[0]?.what, claims: outlasting.length });
+}
+
+// src/portable/block-meter.ts
+var TOLERANCE_MS = 50;
+var MIN_CAUSE_MS = 200;
+var MAX_BLOCKS = 64;
+
+class BlockMeter {
+  clock;
+  #blocks = [];
+  #dueAt = Number.POSITIVE_INFINITY;
   constructor(clock) {
     this.clock = clock;
   }
-  update(reading) {
-    if (reading <= this.#estimate())
-      return;
-    this.#reading = reading;
-    this.#readAt = this.clock.now();
+  expectTimer(ms) {
+    const now = this.clock.now();
+    if (now - this.#dueAt > TOLERANCE_MS)
+      this.#blocks.push({ from: this.#dueAt, to: now });
+    if (this.#blocks.length > MAX_BLOCKS)
+      this.#blocks.shift();
+    this.#dueAt = now + Math.max(0, ms);
   }
-  forget() {
-    this.#readAt = Number.NEGATIVE_INFINITY;
+  blockedMsSince(since) {
+    return totalMs(this.#blocksSince(since));
   }
-  validUntil() {
-    const estimate = this.#estimate();
-    return estimate === 0 ? null : estimate + VALID_MS * 1000;
+  blockedMsOfLease(sentAt, deadline) {
+    const blocks = this.#blocksSince(sentAt).filter(({ from }) => from < deadline);
+    const within = blocks.map(({ from, to }) => ({ from, to: Math.min(to, deadline) }));
+    const isCause = totalMs(within) >= Math.max(MIN_CAUSE_MS, (deadline - sentAt) / 3);
+    return isCause ? totalMs(blocks) : 0;
   }
-  #estimate() {
-    const ageMs = this.clock.now() - this.#readAt;
-    return ageMs > FRESH_MS ? 0 : this.#reading + Math.floor(ageMs * SLOWEST_RATE * 1000);
+  #blocksSince(since) {
+    const pending = { from: this.#dueAt, to: this.clock.now() };
+    return [...this.#blocks, pending].filter(({ from, to }) => to > since && to - from > TOLERANCE_MS);
+  }
+}
+function blockedText(blockedMs) {
+  return `this process was blocked or suspended for at least ${Math.round(blockedMs)} ms`;
+}
+var BLOCKED_FIX = "move long work off the event loop, or use a longer lease";
+function totalMs(blocks) {
+  return blocks.reduce((sum, { from, to }) => sum + to - from, 0);
+}
+
+// src/api/checks/locks.ts
+var MAX_LIMIT = 2 ** 32 - 1;
+function checkSemaphore(name, limit) {
+  checkSemaphoreName(name);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT) {
+    const message = `semaphore: the limit is ${limit}: give a whole number from 1 to ${MAX_LIMIT}`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+}
+function checkSemaphoreName(name) {
+  checkName(name, "semaphore name");
+  if (/\s/.test(name)) {
+    const message = `semaphore name ${JSON.stringify(name)} has whitespace: remove it`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+}
+var OWN_ROW_PREFIX = "hedge/spindle/";
+var DEFAULT_LOCK_LEASE_MS = 1e4;
+var MIN_LOCK_LEASE_MS = 1000;
+var MAX_LEASE_MS = 86400000;
+function checkLockName(name) {
+  checkName(name, "lock name");
+  if (name.startsWith(OWN_ROW_PREFIX)) {
+    throw new HedgerowError("invalid_argument", `lock names that begin with ${OWN_ROW_PREFIX} are reserved: choose another name`);
+  }
+}
+function checkLockLease(leaseMs) {
+  if (!(leaseMs >= MIN_LOCK_LEASE_MS && leaseMs <= MAX_LEASE_MS)) {
+    const message = `lock: the lease is ${leaseMs} ms: give ${MIN_LOCK_LEASE_MS} to ${MAX_LEASE_MS}`;
+    throw new HedgerowError("invalid_argument", message);
   }
 }
 
-// src/client/transport/pages.ts
-function needsPages({ limit, pageToken }) {
-  return pageToken === undefined && (limit > 1n || limit === -1n);
-}
-async function* pagesOf(request, send) {
-  let lastId;
-  for (let pageToken = "";; ) {
-    const page = await send({ ...request, pageToken });
-    const { entries, nextPageToken } = page;
-    if (nextPageToken === undefined && lastId !== undefined) {
-      const last = entries.findIndex(({ id }) => id === lastId);
-      page.entries = last === -1 ? [] : entries.slice(last + 1);
+// src/client/claims/claim-calls.ts
+import { durationFromMs as durationFromMs2 } from "@bufbuild/protobuf/wkt";
+function lockCalls(lock) {
+  return {
+    async acquire(client, { wait, waited, waitId }, call) {
+      const { token, lease } = await client.acquireLock({ ...lock, wait, waited, waitId }, call);
+      return { id: token, lease };
+    },
+    renew: async (client, { id }, call) => (await client.acquireLock({ ...lock, token: id }, call)).lease,
+    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
+    async* open(client, request, call) {
+      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
+        yield { id: token, lease };
     }
-    yield page;
-    if (nextPageToken === undefined || nextPageToken === "")
+  };
+}
+function permitCalls(permit, releases) {
+  const { name } = permit;
+  return {
+    async acquire(client, request, call) {
+      if (permit.owner !== "" && await releases.isOldestRelease(client, call))
+        throw new HedgerowError("not_supported", "the node does not know holds");
+      const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
+      return { id: owner, lease };
+    },
+    renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
+    release: (client, { id, hold }, call) => client.releaseSemaphore({ name, owner: id, hold }, call),
+    async* open(client, request, call) {
+      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
+        yield { id: owner, lease };
+    }
+  };
+}
+function grantIdOf(response) {
+  const grant = response;
+  return "token" in grant ? grant.token : grant.owner;
+}
+var RESPONSE_MS = 5000;
+var MAX_DURATION_MS = 24 * 86400000;
+function durationOf(ms) {
+  return durationFromMs2(Math.round(Math.min(ms, MAX_DURATION_MS)));
+}
+
+// src/client/lease/client-claim.ts
+import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+
+// src/portable/held-claim.ts
+class HeldClaim {
+  what;
+  onRelease;
+  #isLost = false;
+  #reason = null;
+  #controller = null;
+  #releasing = null;
+  #hasWork = null;
+  #workEnd = null;
+  constructor(what, onRelease) {
+    this.what = what;
+    this.onRelease = onRelease;
+  }
+  get heldForMs() {
+    return this.#releasing !== null || this.#reason !== null ? 0 : Math.max(0, this.remainingMs);
+  }
+  get held() {
+    return this.#releasing === null && !this.#isLost && this.remainingMs > 0;
+  }
+  get hasWork() {
+    return this.#hasWork === true && this.held;
+  }
+  get signal() {
+    this.#hasWork ??= true;
+    this.#loseIfExpired();
+    if (this.#controller === null) {
+      this.#controller = new AbortController;
+      checkOnRead(this.#controller.signal, () => this.#loseIfExpired());
+      if (this.#reason !== null)
+        this.#controller.abort(this.#reason);
+    }
+    return this.#controller.signal;
+  }
+  withoutWork() {
+    this.#hasWork = false;
+    return this;
+  }
+  async interrupt(why) {
+    if (this.#hasWork === false || !this.held)
       return;
-    pageToken = nextPageToken;
-    lastId = entries.at(-1)?.id;
+    this.#abort(why);
+    if (!this.hasWork)
+      return;
+    this.#workEnd ??= promiseWithResolvers();
+    await this.#workEnd.promise;
+  }
+  lose(why) {
+    if (this.#releasing !== null || this.#isLost)
+      return;
+    this.#isLost = true;
+    this.#abort(why);
+    this.#workEnd?.resolve();
+    this.onLost();
+  }
+  leaveToExpire(why) {
+    this.lose(why);
+    this.#releasing ??= Promise.resolve();
+  }
+  release() {
+    this.#releasing ??= this.onRelease();
+    this.#workEnd?.resolve();
+    return this.#releasing;
+  }
+  get [Symbol.asyncDispose]() {
+    this.#hasWork ??= true;
+    return this.release;
+  }
+  onLost() {}
+  expire() {
+    this.lose("not renewed in time");
+  }
+  #loseIfExpired() {
+    if (!this.held)
+      this.expire();
+  }
+  #abort(why) {
+    this.#reason ??= new HedgerowError("claim_lost", `${this.what} is lost: ${why}`);
+    this.#controller?.abort(this.#reason);
   }
 }
-async function wholeHistory(request, send) {
-  const pages = pagesOf(request, send);
-  const whole = (await pages.next()).value;
-  for await (const { entries } of pages)
-    for (const entry of entries)
-      whole.entries.push(entry);
-  delete whole.nextPageToken;
-  return whole;
+
+// src/client/lease/lease-renewer.ts
+import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
+var MIN_INTERVAL_MS = 10;
+var MAX_UNCONFIRMED_INTERVAL_MS = 500;
+var MAX_UNCONFIRMED_RENEWALS = 8;
+var CHECK_EVERY_MS = 1000;
+
+class LeaseRenewer {
+  options;
+  #deadline = Number.NEGATIVE_INFINITY;
+  #renewedAt = Number.NEGATIVE_INFINITY;
+  #renewAt = Number.POSITIVE_INFINITY;
+  #forMs;
+  #blocks;
+  constructor(options) {
+    this.options = options;
+    this.#forMs = options.forMs;
+    this.#blocks = new BlockMeter(options.clock);
+  }
+  get remainingMs() {
+    return this.#deadline - this.options.clock.now();
+  }
+  get blockedMs() {
+    if (this.remainingMs > 0 || this.options.signal.aborted)
+      return 0;
+    return this.#blocks.blockedMsOfLease(this.#renewedAt, this.#deadline);
+  }
+  async confirmed() {
+    const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
+    if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
+      this.#extendTo({ sentAt, deadline: sentAt + forMs });
+      this.#renewAt = sentAt + this.#intervalMs;
+      return true;
+    }
+    const giveUpAt = clock.now() + forMs;
+    const confirmation = new AbortController;
+    const { signal: ended, leave } = anySignal(signal, confirmation.signal);
+    let inFlight = 0;
+    const renew = async () => {
+      inFlight++;
+      const renewal = await this.#renew();
+      inFlight--;
+      if (renewal === null || clock.now() >= renewal.deadline || ended.aborted)
+        return;
+      this.#extendTo(renewal);
+      confirmation.abort("confirmed");
+    };
+    while (!ended.aborted && clock.now() < giveUpAt) {
+      if (inFlight < MAX_UNCONFIRMED_RENEWALS)
+        renew();
+      const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
+      await sleep(clock, pauseMs, ended).catch(() => {});
+    }
+    leave();
+    return confirmation.signal.aborted;
+  }
+  async untilOver() {
+    const { clock, signal } = this.options;
+    for (let now = clock.now();now < this.#deadline && !signal.aborted; now = clock.now()) {
+      if (now >= this.#renewAt) {
+        this.#renewAt = now + this.#retryMs;
+        this.#extend();
+      }
+      await this.#pause(Math.min(this.#renewAt - now, this.#deadline - now, CHECK_EVERY_MS));
+    }
+  }
+  async #extend() {
+    const renewal = await this.#renew();
+    if (renewal !== null && this.remainingMs > 0)
+      this.#extendTo(renewal);
+  }
+  #extendTo({ sentAt, deadline }) {
+    if (deadline > this.#deadline)
+      [this.#renewedAt, this.#deadline] = [sentAt, deadline];
+    this.#renewAt = this.options.clock.now() + this.#intervalMs;
+  }
+  get #intervalMs() {
+    return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
+  }
+  get #retryMs() {
+    return Math.max(MIN_INTERVAL_MS, this.#forMs / 32);
+  }
+  get #timeoutMs() {
+    return Math.max(MIN_INTERVAL_MS, this.#forMs / 4);
+  }
+  async #renew() {
+    const sentAt = this.options.clock.now();
+    const lease = await this.options.renew(this.#timeoutMs).catch(() => {
+      return;
+    });
+    if (lease === undefined)
+      return null;
+    this.#forMs = durationMs2(lease);
+    return { sentAt, deadline: sentAt + this.#forMs };
+  }
+  #pause(ms) {
+    this.#blocks.expectTimer(ms);
+    return sleep(this.options.clock, ms, this.options.signal).catch(() => {});
+  }
+}
+
+// src/client/lease/client-claim.ts
+var RELEASE_MS = 5000;
+var RELEASE_LOST_MS = 500;
+var RENEWALS_ENDED = "the renewals have ended";
+
+class ClientClaim extends HeldClaim {
+  id;
+  endsWithStream;
+  #renewer;
+  #grant;
+  #options;
+  #renewals = new Set;
+  #renewalsEnd = new AbortController;
+  #loss = promiseWithResolvers();
+  #end = promiseWithResolvers();
+  #isCanceled = false;
+  #renewalFailure = null;
+  constructor(options, grant) {
+    super(options.what, () => this.#release());
+    this.id = grant.id;
+    this.endsWithStream = grant.lost !== undefined;
+    this.#grant = grant;
+    this.#options = options;
+    this.#renewer = new LeaseRenewer({
+      clock: options.clock,
+      renew: (timeoutMs) => this.#renew(timeoutMs),
+      forMs: grant.lease === undefined ? 0 : durationMs3(grant.lease),
+      sentAt: grant.sentAt,
+      signal: this.#renewalsEnd.signal
+    });
+    grant.lost?.then((error) => this.#loseBy(error));
+  }
+  static async confirm(options, grant, canceled) {
+    const claim = new ClientClaim(options, grant);
+    const cancel = () => {
+      claim.#isCanceled = true;
+      claim.release();
+    };
+    const unfollow = canceled && onAbort(canceled, cancel);
+    const confirmed = await Promise.race([claim.#renewer.confirmed(), claim.lost]);
+    unfollow?.();
+    if (confirmed !== true) {
+      await claim.release();
+      throw confirmed || unconfirmedError();
+    }
+    claim.#renewer.untilOver().then(() => claim.expire());
+    return claim;
+  }
+  get lost() {
+    return this.#loss.promise;
+  }
+  get ended() {
+    return this.#end.promise;
+  }
+  get remainingMs() {
+    return this.#renewer.remainingMs;
+  }
+  expire() {
+    this.#loseIfBlocked();
+    if (this.#renewalFailure === null)
+      super.expire();
+    else
+      this.lose(`not renewed in time: ${this.#renewalFailure}`);
+  }
+  #loseIfBlocked() {
+    const { blockedMs } = this.#renewer;
+    if (blockedMs === 0)
+      return;
+    const cause = `not renewed in time, since ${blockedText(blockedMs)}`;
+    this.#loseBy(new HedgerowError("claim_lost", cause));
+    this.#options.onBlocked?.(blockedMs);
+  }
+  onLost() {
+    this.#renewalsEnd.abort(RENEWALS_ENDED);
+    this.#loss.resolve(unconfirmedError());
+    this.#end.resolve();
+  }
+  #loseBy(error) {
+    this.#loss.resolve(error);
+    this.lose(error.message.replace(/^.* is lost: /, ""));
+  }
+  #renew(timeoutMs) {
+    const renewal = this.#grant.renew({ timeoutMs });
+    this.#renewals.add(renewal);
+    renewal.then(() => this.#renewalFailure = null, (error) => this.#onRenewalFailed(error)).finally(() => this.#renewals.delete(renewal));
+    return renewal;
+  }
+  #onRenewalFailed(error) {
+    this.#renewalFailure = messageOf(error);
+    if (!HedgerowError.is(error, "claim_lost"))
+      return;
+    this.#loseIfBlocked();
+    this.#loseBy(error);
+  }
+  async #release() {
+    const { blockedMs } = this.#renewer;
+    if (blockedMs > 0)
+      this.#options.onBlocked?.(blockedMs);
+    const wasHeld = (this.remainingMs > 0 || this.#isCanceled) && !this.#renewalsEnd.signal.aborted;
+    this.#renewalsEnd.abort(RENEWALS_ENDED);
+    await Promise.allSettled(this.#renewals);
+    try {
+      await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });
+    } catch (error) {
+      if (wasHeld)
+        this.#options.onUnreleased(HedgerowError.from(error));
+    }
+    this.#end.resolve();
+  }
+}
+function unconfirmedError() {
+  return new HedgerowError("claim_lost", "the node has not confirmed it in time");
 }
 
 // src/client/transport/retry-rules.ts
 import { Code as Code5, ConnectError as ConnectError4 } from "@connectrpc/connect";
+
+// src/rpc/refusals.ts
+function isPermanentRefusal({ code, key, current }, conditions = []) {
+  if (code !== "conflict")
+    return code === "fenced";
+  const failed = conditions.find((condition) => key === undefined || condition.key === key);
+  if (failed === undefined || current === undefined)
+    return false;
+  return failed.version !== "" && failed.version !== NO_APPEND_ID;
+}
+function interruptedError(what, reason) {
+  if (isOutcomeUnknown(reason) || reason.code === "canceled" || reason.code === "stopped")
+    return reason;
+  const message = `${what}: interrupted (${reason.message}): check whether the call took effect`;
+  return new HedgerowError("outcome_unknown", message, { cause: reason });
+}
+
+// src/client/transport/retry-rules.ts
 var IDEMPOTENCY = {
   status: "none",
   put: "by id",
@@ -3583,876 +3409,7 @@ function conditionsOf(request) {
   return ifVersion === undefined ? conditions : [{ key, version: ifVersion }];
 }
 
-// src/client/transport/sharing/call-kinds.ts
-var METHODS = HedgerowService.method;
-var BATCH_METHODS = [
-  METHODS.batchReads,
-  METHODS.batchWrites,
-  METHODS.batchClaims
-];
-function batchMethodOf(method, request, { acquisition }) {
-  switch (method) {
-    case METHODS.get: {
-      const { limit, pageToken } = request;
-      const isNewest = Number(limit) === 0 || Number(limit) === 1;
-      return isNewest && !pageToken ? METHODS.batchReads : null;
-    }
-    case METHODS.put:
-    case METHODS.transact:
-      return METHODS.batchWrites;
-    case METHODS.delete:
-    case METHODS.purge:
-      return request.prefix ? null : METHODS.batchWrites;
-    case METHODS.acquireLock:
-    case METHODS.acquireSemaphore:
-      return acquisition === undefined ? null : METHODS.batchClaims;
-    case METHODS.releaseLock:
-    case METHODS.releaseSemaphore:
-      return METHODS.batchClaims;
-    default:
-      return null;
-  }
-}
-
-// src/client/transport/sharing/shared-attempt.ts
-import { durationFromMs as durationFromMs2, durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
-import { ConnectError as ConnectError5 } from "@connectrpc/connect";
-class NotSent {
-  reason;
-  constructor(reason) {
-    this.reason = reason;
-  }
-}
-
-class SharedAttempt {
-  options;
-  #response = promiseWithResolvers();
-  #alone = null;
-  #isInBatch = false;
-  #hasEnded = false;
-  #onLeave = null;
-  constructor(options) {
-    this.options = options;
-  }
-  async response() {
-    try {
-      return await this.options.attempt.race(this.#response.promise);
-    } catch (error) {
-      this.#hasEnded = true;
-      if (this.#alone !== null)
-        return await this.#alone;
-      if (!this.#isInBatch)
-        throw new NotSent(this.#notSentError(error));
-      if (!this.#isAbandonedAcquisition)
-        this.#onLeave?.();
-      throw error;
-    }
-  }
-  confirmWanted() {
-    if (this.#hasEnded)
-      return false;
-    const { attempt, acquisition } = this.options;
-    const reason = acquisition?.canceled.aborted ? canceledError(attempt) : attempt.ended;
-    if (reason !== null)
-      this.#response.reject(reason);
-    return reason === null;
-  }
-  async sendAlone() {
-    this.#isInBatch = false;
-    this.#onLeave = null;
-    if (!this.confirmWanted())
-      return;
-    const { connection, method, authorization, attempt } = this.options;
-    const request = this.#requestNow();
-    this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
-    await this.#alone.then(this.#response.resolve, this.#response.reject);
-  }
-  joinBatch(onLeave) {
-    const { connection, method, request, attempt } = this.options;
-    this.#isInBatch = true;
-    this.#onLeave = onLeave;
-    const timeoutMs = Math.max(1, Math.ceil(attempt.remainingMs() - (connection.graceMs ?? 0)));
-    return { method: method.name, request, timeoutMs };
-  }
-  settle({ outcome }, header) {
-    this.#onLeave = null;
-    if (outcome.case === "response")
-      this.#respond(outcome.value, header);
-    else if (outcome.case === "error")
-      this.fail(errorOf(outcome.value));
-    else if (outcome.case === "sendAlone" && outcome.value)
-      this.sendAlone();
-    else
-      this.fail(new HedgerowError("outcome_unknown", "the result is empty: update the client"));
-  }
-  fail(error) {
-    this.#response.reject(this.options.attempt.ended ?? error);
-  }
-  #requestNow() {
-    const { method, request, attempt, acquisition } = this.options;
-    if (!acquisition?.mayWait)
-      return request;
-    const elapsedMs = Math.floor(attempt.timeoutMs - attempt.remainingMs());
-    if (elapsedMs < 1)
-      return request;
-    const codec = codecOf(method).request;
-    const message = codec.parse(request);
-    message.wait = durationFromMs2(Math.max(1, durationMs2(message.wait) - elapsedMs));
-    message.waited = durationFromMs2(durationMs2(message.waited) + elapsedMs);
-    return codec.serialize(message);
-  }
-  #respond(bytes, header) {
-    let message;
-    try {
-      message = codecOf(this.options.method).response.parse(bytes);
-    } catch (error) {
-      this.fail(error);
-      return;
-    }
-    if (this.#isAbandonedAcquisition)
-      this.#abandonGrant(message);
-    else
-      this.#response.resolve({ header, message });
-  }
-  #abandonGrant(grant) {
-    this.options.acquisition?.onLateGrant(grant);
-    this.fail(canceledError(this.options.attempt));
-  }
-  get #isAbandonedAcquisition() {
-    const { acquisition, attempt } = this.options;
-    return acquisition !== undefined && attempt.callerSignal?.aborted === true;
-  }
-  #notSentError(reason) {
-    const { what, timeoutMs, callerSignal } = this.options.attempt;
-    if (reason.code !== "timeout" || callerSignal?.aborted)
-      return reason;
-    const message = `${what}: not started within ${timeoutMs} ms: raise timeoutMs, or make fewer calls at once`;
-    return new HedgerowError("overloaded", message);
-  }
-}
-function withAuthorization(connection, authorization) {
-  return { ...connection, headers: async () => headersWith(authorization) };
-}
-function errorOf({ status, message, detail }) {
-  const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
-  return fromConnectError(new ConnectError5(message, status, undefined, details));
-}
-function canceledError({ what }) {
-  return new HedgerowError("canceled", `${what}: canceled by the caller`);
-}
-
-// src/client/transport/sharing/sent-batch.ts
-import { create as create3 } from "@bufbuild/protobuf";
-import { Code as Code6, ConnectError as ConnectError6 } from "@connectrpc/connect";
-var REFUSALS = [
-  "not_supported",
-  "not_found",
-  "forbidden",
-  "too_large",
-  "invalid_argument"
-];
-var GATEWAY_REFUSALS = new Set([Code6.Unimplemented, Code6.PermissionDenied]);
-
-class SentBatch {
-  options;
-  calls;
-  #open;
-  #operation;
-  #status = 0;
-  #isStream = false;
-  #hasResults = false;
-  constructor(options, calls) {
-    this.options = options;
-    this.calls = calls;
-    const { clock, shutdown } = options;
-    const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
-    this.#open = new Map(calls.entries());
-    this.#operation = new Operation(clock, "the request", {}, deadline - clock.now(), shutdown);
-  }
-  async send() {
-    let __stack = [];
-    try {
-      const operation = __using(__stack, this.#operation, 0);
-      try {
-        await this.#readResults();
-        if (this.#open.size > 0)
-          throw shortStreamError();
-      } catch (thrown) {
-        this.#fail(operation.ended ?? thrown);
-        operation.abandon();
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  async #readResults() {
-    const { method } = this.options;
-    const { connection, authorization } = this.calls[0].options;
-    const http = async (...request) => {
-      const response = await connection.http(...request);
-      this.#status = response.status;
-      return response;
-    };
-    const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
-    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, create3(method.input, { calls }), this.#operation.signal);
-    this.#isStream = true;
-    for await (const response of responses) {
-      for (const result of response.results) {
-        this.#hasResults = true;
-        this.#take(result.index)?.settle(result, header);
-      }
-    }
-  }
-  #leave(index) {
-    if (this.#take(index) !== undefined && this.#open.size === 0)
-      this.#operation.abandon();
-  }
-  #take(index) {
-    const call = this.#open.get(index);
-    if (this.#open.delete(index) && this.#open.size === 0)
-      this.options.onEnd();
-    return call;
-  }
-  #fail(thrown) {
-    if (this.#open.size === 0)
-      return;
-    const error = failureOf(thrown);
-    const hasDetail = thrown instanceof ConnectError6 && thrown.details.length > 0;
-    const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof ConnectError6 && GATEWAY_REFUSALS.has(thrown.code);
-    const isRefused = this.#isStream ? isRefusal && !this.#hasResults : isRefusingStatus(this.#status);
-    const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
-    const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
-    if (isRefused || isPage)
-      this.options.onRefused();
-    for (const [index, call] of this.#open) {
-      if (isRefused)
-        call.sendAlone();
-      else
-        call.fail(failure);
-      this.#take(index);
-    }
-  }
-}
-function isRefusingStatus(status) {
-  return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
-}
-function shortStreamError() {
-  return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
-}
-function unknownOutcomeError(cause) {
-  if (isOutcomeUnknownToClient(cause))
-    return cause;
-  return new HedgerowError("outcome_unknown", `the response broke off: ${cause.message}`, {
-    cause
-  });
-}
-
-// src/client/transport/sharing/call-queue.ts
-var MAX_IN_FLIGHT = 2;
-var LATE_MS = 20;
-var MAX_CALL_BYTES2 = 64 * 1024;
-var MAX_BATCH_CALLS = 256;
-var MAX_BATCH_BYTES = 256 * 1024;
-var CALL_OVERHEAD_BYTES = 40;
-var REFUSED_MS = 60000;
-
-class CallQueue {
-  clock;
-  method;
-  shutdown;
-  #queued = [];
-  #flights = [];
-  #timer = null;
-  #busyUntil = Number.NEGATIVE_INFINITY;
-  #awaitsTurn = false;
-  #refusedUntil = Number.NEGATIVE_INFINITY;
-  constructor(clock, method, shutdown) {
-    this.clock = clock;
-    this.method = method;
-    this.shutdown = shutdown;
-  }
-  add(call) {
-    if (call.options.request.length > MAX_CALL_BYTES2 || this.#isRefused)
-      return void call.sendAlone();
-    this.#queued.push(call);
-    if (this.#queued.length === 1)
-      this.#sendSoon();
-  }
-  get #isRefused() {
-    return this.clock.now() < this.#refusedUntil;
-  }
-  #sendSoon() {
-    if (this.#awaitsTurn)
-      return;
-    if (this.clock.now() >= this.#busyUntil) {
-      this.#sendIfFree();
-      return;
-    }
-    this.#awaitsTurn = true;
-    afterTurn(() => {
-      this.#awaitsTurn = false;
-      this.#sendIfFree();
-    });
-  }
-  #sendIfFree() {
-    this.#timer?.cancel();
-    this.#timer = null;
-    if (this.#queued.length === 0)
-      return;
-    const now = this.clock.now();
-    this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
-    const blocking = this.#flights.at(-MAX_IN_FLIGHT);
-    if (blocking !== undefined) {
-      this.#timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
-      return;
-    }
-    const calls = this.#queued.filter((call) => call.confirmWanted());
-    this.#queued = [];
-    if (this.#isRefused)
-      for (const call of calls)
-        call.sendAlone();
-    else
-      for (const batch of batchesOf(calls))
-        this.#send(batch, now);
-  }
-  #send(calls, now) {
-    const first = calls[0];
-    const mayWait = first.options.acquisition?.mayWait === true;
-    const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
-    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
-    this.#flights.push(flight);
-    const onEnd = () => {
-      if (calls.length > 1)
-        this.#busyUntil = this.clock.now() + LATE_MS;
-      this.#flights = this.#flights.filter((each) => each !== flight);
-      this.#sendSoon();
-    };
-    if (isAlone)
-      return void first.sendAlone().then(onEnd);
-    const { clock, method, shutdown } = this;
-    const onRefused = () => {
-      this.#refusedUntil = clock.now() + REFUSED_MS;
-    };
-    new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
-  }
-}
-function batchesOf(calls) {
-  const batches = [];
-  const newest = new Map;
-  for (const call of calls) {
-    const { request, authorization } = call.options;
-    const bytes = request.length + CALL_OVERHEAD_BYTES;
-    let batch = newest.get(authorization);
-    if (!batch || batch.calls.length === MAX_BATCH_CALLS || batch.bytes + bytes > MAX_BATCH_BYTES) {
-      batch = { calls: [], bytes: 0 };
-      newest.set(authorization, batch);
-      batches.push(batch.calls);
-    }
-    batch.calls.push(call);
-    batch.bytes += bytes;
-  }
-  return batches;
-}
-
-// src/client/transport/sharing/shared-requests.ts
-class SharedRequests {
-  clock;
-  shutdown;
-  #queues = new Map;
-  constructor(clock, shutdown) {
-    this.clock = clock;
-    this.shutdown = shutdown;
-  }
-  call(carrier, options) {
-    const call = new SharedAttempt(options);
-    this.#queueOf(carrier, options.connection.url).add(call);
-    return call.response();
-  }
-  #queueOf(carrier, url) {
-    const byUrl = this.#queues.get(carrier) ?? new Map;
-    let queue = byUrl.get(url);
-    if (queue === undefined) {
-      queue = new CallQueue(this.clock, carrier, this.shutdown);
-      this.#queues.set(carrier, byUrl.set(url, queue));
-    }
-    return queue;
-  }
-}
-
-// src/client/transport/calls.ts
-var PAUSE = { first: 50, longest: 1000 };
-var MIN_ATTEMPT_MS = 1000;
-var MIN_RETRY_MS = 50;
-var MAX_WRITE_ATTEMPT_MS = 15000;
-var MAX_VALID_TIMES = 3;
-var RETRIES_WITHOUT_DEADLINE = 20;
-var RECOVERED_MS = 5000;
-var LOCATE_TIMEOUT_MS = 1000;
-var LIMITED = new Set([
-  HedgerowService.method.put,
-  HedgerowService.method.transact,
-  HedgerowService.method.delete,
-  HedgerowService.method.purge,
-  HedgerowService.method.get,
-  HedgerowService.method.keys,
-  HedgerowService.method.list,
-  HedgerowService.method.send,
-  HedgerowService.method.sendToOwner
-]);
-var WITH_HEARTBEATS = new Set([
-  HedgerowService.method.watchLog,
-  HedgerowService.method.watchPrefix,
-  HedgerowService.method.watchAttachment
-]);
-
-class Calls {
-  options;
-  runtime;
-  shutdown;
-  logTime;
-  shared;
-  #addresses;
-  #limiters;
-  #connections;
-  constructor(options, runtime, shutdown, addresses = new Addresses(options.urls), logTime = new LogTime(webRuntime().clock), shared = new SharedRequests(runtime.clock, shutdown)) {
-    this.options = options;
-    this.runtime = runtime;
-    this.shutdown = shutdown;
-    this.logTime = logTime;
-    this.shared = shared;
-    this.#addresses = addresses;
-    const { signal } = new AbortController;
-    this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]));
-    this.#connections = new Map(options.urls.map((url) => [url, connectionTo({ ...options, url })]));
-  }
-  get currentUrl() {
-    return this.#addresses.current;
-  }
-  with(changed) {
-    const addresses = changed.urls === undefined ? this.#addresses : undefined;
-    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses, this.logTime, this.shared);
-  }
-  unary(method, given, options) {
-    const request = this.#withId(method, create4(method.input, given));
-    return this.#call(method, options, (send) => send(request), !isFromHandler(request));
-  }
-  get(given, options) {
-    const request = create4(GetRequestSchema, given);
-    return this.#call(HedgerowService.method.get, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
-  }
-  async #call(method, options, make, isLimited = true) {
-    let __stack = [];
-    try {
-      const operation = __using(__stack, this.#begin(method.name, options, this.options.timeoutMs), 0);
-      const send = (request) => isWrite(method) ? this.#write(method, request, options, operation) : this.#send(method, request, options, operation);
-      const call = () => make(send);
-      const limiter = isLimited ? this.#limiters.get(method) : undefined;
-      return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  async* stream(method, requests, options, defaultRetries) {
-    const operation = this.#begin(method.name, options, Infinity);
-    const { signal } = operation;
-    const replayable = Symbol.asyncIterator in requests ? null : requests;
-    const retries = replayable === null ? 0 : this.#retriesOf(operation, defaultRetries);
-    const idempotency = replayable === null ? "twice" : idempotencyOf(method, replayable[0]);
-    let url = "";
-    const open = async (shared, _, opened) => {
-      url = opened;
-      const headers = new Headers(options.headers);
-      if (operation.deadline !== Infinity)
-        headers.set("connect-timeout-ms", `${wireMs(operation.remainingMs())}`);
-      const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
-      const response = await (WITH_HEARTBEATS.has(method) && replayable?.[0] !== undefined ? this.#openWatch(url, method, replayable[0], signal, headers, options) : shared.stream(method, signal, undefined, headers, input));
-      const messages = response.message[Symbol.asyncIterator]();
-      return { ...response, messages, first: await messages.next() };
-    };
-    try {
-      const opened = await this.#attempts(operation, open, { idempotency, retries });
-      options.onHeader?.(opened.header);
-      for (let next = opened.first;!next.done; next = await opened.messages.next()) {
-        fillVersions(next.value);
-        yield next.value;
-      }
-      if (opened.trailer)
-        options.onTrailer?.(opened.trailer);
-    } catch (error) {
-      const failure = operation.ended ?? failureOf(error);
-      if (mayRepeat(failure, "none"))
-        this.#addresses.leave(url);
-      const isInterrupted = operation.ended !== null && url !== "";
-      throw isInterrupted && hasLastingEffect(method, idempotency) ? interruptedError(operation.what, failure) : failure;
-    } finally {
-      operation.abandon();
-    }
-  }
-  async #openWatch(url, method, request, signal, headers, options) {
-    const http = withIdleTimeout(this.options.http, this.runtime.clock, options.idleMs);
-    const connection = { ...this.options, url, http };
-    if (!this.#isPlain(options)) {
-      const input = fromArray([request]);
-      return await connectionTo(connection).stream(method, signal, undefined, headers, input);
-    }
-    const message = create4(method.input, request);
-    const response = await plainStream(connection, method, message, signal, headers);
-    return response;
-  }
-  #isPlain({ headers, onTrailer }) {
-    return this.options.interceptors.length === 0 && !headers && !onTrailer;
-  }
-  async #write(method, request, options, operation) {
-    if (request.validUntil !== undefined)
-      return await this.#send(method, request, options, operation);
-    for (let times = 1;; times++) {
-      const micros = this.logTime.validUntil() ?? await this.#fetchValidUntil(options, operation);
-      const validUntil = micros === null ? undefined : timestampOf(micros);
-      try {
-        const response = await this.#send(method, { ...request, validUntil }, options, operation);
-        this.logTime.update(microsOf(response.timestamp));
-        return response;
-      } catch (error) {
-        if (!HedgerowError.is(error, "expired") || times === MAX_VALID_TIMES)
-          throw error;
-        this.logTime.forget();
-      }
-    }
-  }
-  async #fetchValidUntil({ headers }, operation) {
-    const { status } = HedgerowService.method;
-    const request = create4(status.input, { askLogTime: true });
-    try {
-      const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
-      this.logTime.update(microsOf(logTime));
-    } catch (error) {
-      if (mayRepeat(failureOf(error), "none"))
-        throw error;
-    }
-    return this.logTime.validUntil();
-  }
-  async #send(method, request, options, operation) {
-    const idempotency = idempotencyOf(method, request);
-    const isPlain = this.#isPlain(options);
-    const call = async (connection, timeoutMs, url) => {
-      const ms = wireMs(timeoutMs);
-      const response = await (isPlain ? this.#plainCall(url, method, request, ms, options, operation) : this.#connectCall(connection, method, request, ms, options, operation));
-      if (response.header.get("connection") === "close")
-        this.#addresses.leave(url);
-      checkAcknowledgement(response.message);
-      fillVersions(response.message);
-      return response;
-    };
-    const retries = this.#retriesOf(operation);
-    const hasEffect = hasLastingEffect(method, idempotency);
-    const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
-    const rules = { idempotency, retries, request, hasEffect, maxAttemptMs };
-    const response = await this.#attempts(operation, call, rules);
-    options.onHeader?.(response.header);
-    if (response.trailer)
-      options.onTrailer?.(response.trailer);
-    return response.message;
-  }
-  async #plainCall(url, method, request, timeoutMs, options, { what, callerSignal: signal }) {
-    let __stack = [];
-    try {
-      const attempt = __using(__stack, new Operation(this.runtime.clock, what, { signal }, timeoutMs, this.shutdown), 0);
-      const { http, headers, graceMs, shareRequests } = this.options;
-      const connection = { url, http, headers, graceMs };
-      const encoded = codecOf(method).request.serialize(request);
-      const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
-      const response = carrier ? await this.shared.call(carrier, {
-        connection,
-        method,
-        request: encoded,
-        authorization: await this.options.authorization(),
-        attempt,
-        acquisition: options.acquisition
-      }) : await plainCall(connection, method, encoded, attempt);
-      return response;
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  async #connectCall(connection, method, request, timeoutMs, options, { what, signal }) {
-    let __stack = [];
-    try {
-      const attempt = __using(__stack, new Operation(this.runtime.clock, what, { signal }, timeoutMs), 0);
-      const headers = new Headers(options.headers);
-      headers.set("connect-timeout-ms", `${timeoutMs}`);
-      try {
-        return await connection.unary(method, attempt.signal, undefined, headers, request);
-      } catch (error) {
-        throw attempt.ended ?? error;
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  async #attempts(operation, call, { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity }) {
-    const { clock } = this.runtime;
-    let hadUnknownOutcome = false;
-    for (let attempt = 0;; attempt++) {
-      const url = this.#addresses.current;
-      const began = clock.now();
-      let isSent = false;
-      try {
-        operation.check();
-        isSent = true;
-        const timeoutMs = attempt < retries ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs) : operation.remainingMs();
-        return await call(this.#connections.get(url), timeoutMs, url);
-      } catch (thrown) {
-        if (thrown instanceof NotSent)
-          isSent = false;
-        const error = thrown instanceof NotSent ? thrown.reason : operation.ended ?? attemptError(failureOf(thrown), request, url);
-        const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
-        if (operation.deadline === Infinity && isRecovered)
-          attempt = 0;
-        const pauseMs = this.#pauseMs(attempt, error);
-        const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
-        const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
-        const isOver = operation.ended !== null || neededMs >= remainingMs;
-        if (isOver || attempt >= retries || !mayRepeat(error, idempotency)) {
-          if (error.code === "timeout" || error.code === "stopped")
-            this.#addresses.leave(url);
-          if (hasEffect && isSent && operation.ended !== null)
-            throw interruptedError(operation.what, error);
-          throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
-        }
-        hadUnknownOutcome ||= idempotency === "same" && isOutcomeUnknownToClient(error);
-        this.options.onRetry(error);
-        await this.#switchNode(url, error, operation);
-        await sleep(clock, pauseMs, operation.signal).catch(() => {});
-      }
-    }
-  }
-  #retriesOf({ deadline }, withoutDeadline = RETRIES_WITHOUT_DEADLINE) {
-    return this.options.retries ?? (deadline === Infinity ? withoutDeadline : Infinity);
-  }
-  #attemptMs(idempotency, operation, waitMs, maxMs) {
-    const remainingMs = operation.remainingMs();
-    if (idempotency === "twice" || this.#addresses.urls.length === 1)
-      return remainingMs;
-    return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
-  }
-  #pauseMs(attempt, { retryDelayMs = 0 }) {
-    const round = attempt - (this.#addresses.urls.length - 1);
-    if (round < 0)
-      return retryDelayMs;
-    return Math.max(retryDelayMs, backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest));
-  }
-  async #switchNode(url, { leader }, operation) {
-    this.#addresses.leave(url);
-    if (leader === undefined || leader.released || this.#addresses.urls.length === 1)
-      return;
-    const { byNode } = this.#addresses;
-    if (!byNode.has(leader.address))
-      await this.#locate(operation);
-    const leaderUrl = byNode.get(leader.address);
-    if (leaderUrl !== undefined && leaderUrl !== url)
-      this.#addresses.prefer(leaderUrl);
-  }
-  async #locate(operation) {
-    const timeoutMs = wireMs(Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs()));
-    const { status } = HedgerowService.method;
-    const request = create4(status.input);
-    const requests = [...this.#connections].map(async ([url, connection]) => {
-      const { message } = await this.#connectCall(connection, status, request, timeoutMs, {}, operation);
-      const { node, members } = message;
-      const address = members.find(({ name }) => name === node)?.address ?? node;
-      this.#addresses.byNode.set(address, url);
-    });
-    await Promise.allSettled(requests);
-  }
-  #begin(what, options, defaultMs) {
-    const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
-    const { signal } = options;
-    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs, this.shutdown);
-  }
-  #withId(method, request) {
-    return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
-  }
-}
-function isFromHandler(request) {
-  return isMessage2(request, SendToOwnerRequestSchema) && Boolean(request.callers);
-}
-function waitMsOf(request) {
-  const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? durationMs3(request.wait) : 0;
-}
-function wireMs(ms) {
-  return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
-}
-async function* fromArray(items) {
-  yield* items;
-}
-
-class Addresses {
-  urls;
-  #current = 0;
-  byNode = new Map;
-  constructor(urls) {
-    this.urls = urls;
-  }
-  get current() {
-    return this.urls[this.#current];
-  }
-  leave(url) {
-    if (url === this.current)
-      this.#current = (this.#current + 1) % this.urls.length;
-  }
-  prefer(url) {
-    const index = this.urls.indexOf(url);
-    if (index >= 0)
-      this.#current = index;
-  }
-}
-
-// src/portable/end-work.ts
-var WORK_STOP_MS = 5000;
-async function endWork(clock, logger, claims, why) {
-  const { promise: late, resolve } = promiseWithResolvers();
-  const limit = clock.schedule(WORK_STOP_MS, resolve);
-  await Promise.race([Promise.all(claims.map((claim) => claim.interrupt(why))), late]);
-  limit.cancel();
-  const outlasting = claims.filter((claim) => claim.hasWork);
-  for (const claim of outlasting)
-    claim.leaveToExpire(why);
-  if (outlasting.length === 0)
-    return;
-  const problem = `work has not ended ${WORK_STOP_MS / 1000} s after its signal, so its claim is left to expire`;
-  const fix = "end the work and release the claim when the signal aborts";
-  logger.warn(`${problem}: ${fix}`, { claim: outlasting[0]?.what, claims: outlasting.length });
-}
-
-// src/portable/block-meter.ts
-var TOLERANCE_MS = 50;
-var MIN_CAUSE_MS = 200;
-var MAX_BLOCKS = 64;
-
-class BlockMeter {
-  clock;
-  #blocks = [];
-  #dueAt = Number.POSITIVE_INFINITY;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  expectTimer(ms) {
-    const now = this.clock.now();
-    if (now - this.#dueAt > TOLERANCE_MS)
-      this.#blocks.push({ from: this.#dueAt, to: now });
-    if (this.#blocks.length > MAX_BLOCKS)
-      this.#blocks.shift();
-    this.#dueAt = now + Math.max(0, ms);
-  }
-  blockedMsSince(since) {
-    return totalMs(this.#blocksSince(since));
-  }
-  blockedMsOfLease(sentAt, deadline) {
-    const blocks = this.#blocksSince(sentAt).filter(({ from }) => from < deadline);
-    const within = blocks.map(({ from, to }) => ({ from, to: Math.min(to, deadline) }));
-    const isCause = totalMs(within) >= Math.max(MIN_CAUSE_MS, (deadline - sentAt) / 3);
-    return isCause ? totalMs(blocks) : 0;
-  }
-  #blocksSince(since) {
-    const pending = { from: this.#dueAt, to: this.clock.now() };
-    return [...this.#blocks, pending].filter(({ from, to }) => to > since && to - from > TOLERANCE_MS);
-  }
-}
-function blockedText(blockedMs) {
-  return `this process was blocked or suspended for at least ${Math.round(blockedMs)} ms`;
-}
-var BLOCKED_FIX = "move long work off the event loop, or use a longer lease";
-function totalMs(blocks) {
-  return blocks.reduce((sum, { from, to }) => sum + to - from, 0);
-}
-
-// src/api/checks/locks.ts
-var MAX_LIMIT = 2 ** 32 - 1;
-function checkSemaphore(name, limit) {
-  checkSemaphoreName(name);
-  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT) {
-    const message = `semaphore: the limit is ${limit}: give a whole number from 1 to ${MAX_LIMIT}`;
-    throw new HedgerowError("invalid_argument", message);
-  }
-}
-function checkSemaphoreName(name) {
-  checkName(name, "semaphore name");
-  if (/\s/.test(name)) {
-    const message = `semaphore name ${JSON.stringify(name)} has whitespace: remove it`;
-    throw new HedgerowError("invalid_argument", message);
-  }
-}
-var OWN_ROW_PREFIX = "hedge/spindle/";
-var DEFAULT_LOCK_LEASE_MS = 1e4;
-var MIN_LOCK_LEASE_MS = 1000;
-var MAX_LEASE_MS = 86400000;
-function checkLockName(name) {
-  checkName(name, "lock name");
-  if (name.startsWith(OWN_ROW_PREFIX)) {
-    throw new HedgerowError("invalid_argument", `lock names that begin with ${OWN_ROW_PREFIX} are reserved: choose another name`);
-  }
-}
-function checkLockLease(leaseMs) {
-  if (!(leaseMs >= MIN_LOCK_LEASE_MS && leaseMs <= MAX_LEASE_MS)) {
-    const message = `lock: the lease is ${leaseMs} ms: give ${MIN_LOCK_LEASE_MS} to ${MAX_LEASE_MS}`;
-    throw new HedgerowError("invalid_argument", message);
-  }
-}
-
-// src/client/cluster/claims/claim-calls.ts
-import { durationFromMs as durationFromMs3 } from "@bufbuild/protobuf/wkt";
-function lockCalls(lock) {
-  return {
-    async acquire(client, { wait, waited, waitId }, call) {
-      const { token, lease } = await client.acquireLock({ ...lock, wait, waited, waitId }, call);
-      return { id: token, lease };
-    },
-    renew: async (client, { id }, call) => (await client.acquireLock({ ...lock, token: id }, call)).lease,
-    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
-    async* open(client, request, call) {
-      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
-        yield { id: token, lease };
-    }
-  };
-}
-function permitCalls(permit, releases) {
-  const { name } = permit;
-  return {
-    async acquire(client, request, call) {
-      if (permit.owner !== "" && await releases.isOldestRelease(client, call))
-        throw new HedgerowError("not_supported", "the node does not know holds");
-      const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
-      return { id: owner, lease };
-    },
-    renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
-    release: (client, { id, hold }, call) => client.releaseSemaphore({ name, owner: id, hold }, call),
-    async* open(client, request, call) {
-      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
-        yield { id: owner, lease };
-    }
-  };
-}
-function grantIdOf(response) {
-  const grant = response;
-  return "token" in grant ? grant.token : grant.owner;
-}
-var RESPONSE_MS = 5000;
-var MAX_DURATION_MS = 24 * 86400000;
-function durationOf(ms) {
-  return durationFromMs3(Math.round(Math.min(ms, MAX_DURATION_MS)));
-}
-
-// src/client/cluster/claims/cancelable-wait.ts
+// src/client/claims/cancelable-wait.ts
 var CANCELED_OPEN_MS = 1000;
 
 class CancelableWait {
@@ -4477,301 +3434,7 @@ class CancelableWait {
   }
 }
 
-// src/client/cluster/claims/client-claim.ts
-import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
-
-// src/portable/held-claim.ts
-class HeldClaim {
-  what;
-  onRelease;
-  #isLost = false;
-  #reason = null;
-  #controller = null;
-  #releasing = null;
-  #hasWork = null;
-  #workEnd = null;
-  constructor(what, onRelease) {
-    this.what = what;
-    this.onRelease = onRelease;
-  }
-  get heldForMs() {
-    return this.#releasing !== null || this.#reason !== null ? 0 : Math.max(0, this.remainingMs);
-  }
-  get held() {
-    return this.#releasing === null && !this.#isLost && this.remainingMs > 0;
-  }
-  get hasWork() {
-    return this.#hasWork === true && this.held;
-  }
-  get signal() {
-    this.#hasWork ??= true;
-    this.#loseIfExpired();
-    if (this.#controller === null) {
-      this.#controller = new AbortController;
-      checkOnRead(this.#controller.signal, () => this.#loseIfExpired());
-      if (this.#reason !== null)
-        this.#controller.abort(this.#reason);
-    }
-    return this.#controller.signal;
-  }
-  withoutWork() {
-    this.#hasWork = false;
-    return this;
-  }
-  async interrupt(why) {
-    if (this.#hasWork === false || !this.held)
-      return;
-    this.#abort(why);
-    if (!this.hasWork)
-      return;
-    this.#workEnd ??= promiseWithResolvers();
-    await this.#workEnd.promise;
-  }
-  lose(why) {
-    if (this.#releasing !== null || this.#isLost)
-      return;
-    this.#isLost = true;
-    this.#abort(why);
-    this.#workEnd?.resolve();
-    this.onLost();
-  }
-  leaveToExpire(why) {
-    this.lose(why);
-    this.#releasing ??= Promise.resolve();
-  }
-  release() {
-    this.#releasing ??= this.onRelease();
-    this.#workEnd?.resolve();
-    return this.#releasing;
-  }
-  get [Symbol.asyncDispose]() {
-    this.#hasWork ??= true;
-    return this.release;
-  }
-  onLost() {}
-  expire() {
-    this.lose("not renewed in time");
-  }
-  #loseIfExpired() {
-    if (!this.held)
-      this.expire();
-  }
-  #abort(why) {
-    this.#reason ??= new HedgerowError("claim_lost", `${this.what} is lost: ${why}`);
-    this.#controller?.abort(this.#reason);
-  }
-}
-
-// src/client/cluster/claims/lease-renewer.ts
-import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
-var MIN_INTERVAL_MS = 10;
-var MAX_UNCONFIRMED_INTERVAL_MS = 500;
-var MAX_UNCONFIRMED_RENEWALS = 8;
-var CHECK_EVERY_MS = 1000;
-
-class LeaseRenewer {
-  options;
-  #deadline = Number.NEGATIVE_INFINITY;
-  #renewedAt = Number.NEGATIVE_INFINITY;
-  #renewAt = Number.POSITIVE_INFINITY;
-  #forMs;
-  #blocks;
-  constructor(options) {
-    this.options = options;
-    this.#forMs = options.forMs;
-    this.#blocks = new BlockMeter(options.clock);
-  }
-  get remainingMs() {
-    return this.#deadline - this.options.clock.now();
-  }
-  get blockedMs() {
-    if (this.remainingMs > 0 || this.options.signal.aborted)
-      return 0;
-    return this.#blocks.blockedMsOfLease(this.#renewedAt, this.#deadline);
-  }
-  async confirmed() {
-    const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
-    if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
-      this.#extendTo({ sentAt, deadline: sentAt + forMs });
-      this.#renewAt = sentAt + this.#intervalMs;
-      return true;
-    }
-    const giveUpAt = clock.now() + forMs;
-    const confirmation = new AbortController;
-    const { signal: ended, leave } = anySignal(signal, confirmation.signal);
-    let inFlight = 0;
-    const renew = async () => {
-      inFlight++;
-      const renewal = await this.#renew();
-      inFlight--;
-      if (renewal === null || clock.now() >= renewal.deadline || ended.aborted)
-        return;
-      this.#extendTo(renewal);
-      confirmation.abort("confirmed");
-    };
-    while (!ended.aborted && clock.now() < giveUpAt) {
-      if (inFlight < MAX_UNCONFIRMED_RENEWALS)
-        renew();
-      const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
-      await sleep(clock, pauseMs, ended).catch(() => {});
-    }
-    leave();
-    return confirmation.signal.aborted;
-  }
-  async untilOver() {
-    const { clock, signal } = this.options;
-    for (let now = clock.now();now < this.#deadline && !signal.aborted; now = clock.now()) {
-      if (now >= this.#renewAt) {
-        this.#renewAt = now + this.#retryMs;
-        this.#extend();
-      }
-      await this.#pause(Math.min(this.#renewAt - now, this.#deadline - now, CHECK_EVERY_MS));
-    }
-  }
-  async #extend() {
-    const renewal = await this.#renew();
-    if (renewal !== null && this.remainingMs > 0)
-      this.#extendTo(renewal);
-  }
-  #extendTo({ sentAt, deadline }) {
-    if (deadline > this.#deadline)
-      [this.#renewedAt, this.#deadline] = [sentAt, deadline];
-    this.#renewAt = this.options.clock.now() + this.#intervalMs;
-  }
-  get #intervalMs() {
-    return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
-  }
-  get #retryMs() {
-    return Math.max(MIN_INTERVAL_MS, this.#forMs / 32);
-  }
-  get #timeoutMs() {
-    return Math.max(MIN_INTERVAL_MS, this.#forMs / 4);
-  }
-  async #renew() {
-    const sentAt = this.options.clock.now();
-    const lease = await this.options.renew(this.#timeoutMs).catch(() => {
-      return;
-    });
-    if (lease === undefined)
-      return null;
-    this.#forMs = durationMs4(lease);
-    return { sentAt, deadline: sentAt + this.#forMs };
-  }
-  #pause(ms) {
-    this.#blocks.expectTimer(ms);
-    return sleep(this.options.clock, ms, this.options.signal).catch(() => {});
-  }
-}
-
-// src/client/cluster/claims/client-claim.ts
-var RELEASE_MS = 5000;
-var RELEASE_LOST_MS = 500;
-var RENEWALS_ENDED = "the renewals have ended";
-
-class ClientClaim extends HeldClaim {
-  id;
-  endsWithStream;
-  #renewer;
-  #grant;
-  #options;
-  #renewals = new Set;
-  #renewalsEnd = new AbortController;
-  #loss = promiseWithResolvers();
-  #end = promiseWithResolvers();
-  #isCanceled = false;
-  constructor(options, grant) {
-    super(options.what, () => this.#release());
-    this.id = grant.id;
-    this.endsWithStream = grant.lost !== undefined;
-    this.#grant = grant;
-    this.#options = options;
-    this.#renewer = new LeaseRenewer({
-      clock: options.clock,
-      renew: (timeoutMs) => this.#renew(timeoutMs),
-      forMs: grant.lease === undefined ? 0 : durationMs5(grant.lease),
-      sentAt: grant.sentAt,
-      signal: this.#renewalsEnd.signal
-    });
-    grant.lost?.then((error) => this.#loseBy(error));
-  }
-  static async confirm(options, grant, canceled) {
-    const claim = new ClientClaim(options, grant);
-    const cancel = () => {
-      claim.#isCanceled = true;
-      claim.release();
-    };
-    const unfollow = canceled && onAbort(canceled, cancel);
-    const confirmed = await Promise.race([claim.#renewer.confirmed(), claim.lost]);
-    unfollow?.();
-    if (confirmed !== true) {
-      await claim.release();
-      throw confirmed || unconfirmedError();
-    }
-    claim.#renewer.untilOver().then(() => claim.expire());
-    return claim;
-  }
-  get lost() {
-    return this.#loss.promise;
-  }
-  get ended() {
-    return this.#end.promise;
-  }
-  get remainingMs() {
-    return this.#renewer.remainingMs;
-  }
-  expire() {
-    this.#loseIfBlocked();
-    super.expire();
-  }
-  #loseIfBlocked() {
-    const { blockedMs } = this.#renewer;
-    if (blockedMs === 0)
-      return;
-    const cause = `not renewed in time, since ${blockedText(blockedMs)}`;
-    this.#loseBy(new HedgerowError("claim_lost", cause));
-    this.#options.onBlocked?.(blockedMs);
-  }
-  onLost() {
-    this.#renewalsEnd.abort(RENEWALS_ENDED);
-    this.#loss.resolve(unconfirmedError());
-    this.#end.resolve();
-  }
-  #loseBy(error) {
-    this.#loss.resolve(error);
-    this.lose(error.message.replace(/^.* is lost: /, ""));
-  }
-  #renew(timeoutMs) {
-    const renewal = this.#grant.renew({ timeoutMs });
-    this.#renewals.add(renewal);
-    renewal.catch((error) => {
-      if (!HedgerowError.is(error, "claim_lost"))
-        return;
-      this.#loseIfBlocked();
-      this.#loseBy(error);
-    }).finally(() => this.#renewals.delete(renewal));
-    return renewal;
-  }
-  async #release() {
-    const { blockedMs } = this.#renewer;
-    if (blockedMs > 0)
-      this.#options.onBlocked?.(blockedMs);
-    const wasHeld = (this.remainingMs > 0 || this.#isCanceled) && !this.#renewalsEnd.signal.aborted;
-    this.#renewalsEnd.abort(RENEWALS_ENDED);
-    await Promise.allSettled(this.#renewals);
-    try {
-      await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });
-    } catch (error) {
-      if (wasHeld)
-        this.#options.onUnreleased(HedgerowError.from(error));
-    }
-    this.#end.resolve();
-  }
-}
-function unconfirmedError() {
-  return new HedgerowError("claim_lost", "the node has not confirmed it in time");
-}
-
-// src/client/cluster/claims/older-releases.ts
+// src/client/claims/older-releases.ts
 var OLDER_RELEASE_REFUSALS = ["not_supported", "not_found", "invalid_argument"];
 async function grantByStream({ runtime: { clock, random }, acquiring, lastNode }, calls, waitMs, canceled) {
   const stream = new AbortController;
@@ -4816,89 +3479,95 @@ async function streamEndError(messages) {
   }
 }
 
-// src/client/cluster/claims/acquire-claim.ts
+// src/client/claims/grant-wait.ts
 var LONGEST_WAIT_MS = 8000;
 var PROBE_WAIT_MS = 1000;
-var PAUSE_MS5 = 500;
-var RETRY_MS2 = 100;
-async function acquireClaim(clients, calls, options) {
-  const { clock } = clients.runtime;
-  const { what, signal, onUnreleased, onBlocked } = options;
-  const since = clock.now();
-  for (;; ) {
-    const grant = await awaitGrant(clients, calls, options, since);
-    if (signal.aborted) {
-      await grant.release({ timeoutMs: RESPONSE_MS }).catch(onUnreleased);
-      throw canceledError2(what);
-    }
-    try {
-      const claim = await ClientClaim.confirm({ clock, what, onUnreleased, onBlocked }, grant, signal);
-      if (!signal.aborted)
-        return claim;
-      await claim.release();
-      throw canceledError2(what);
-    } catch (error) {
-      if (signal.aborted)
-        throw canceledError2(what);
-      const isOver = clock.now() >= since + options.waitMs;
-      if (isOver || !HedgerowError.is(error, "claim_lost"))
-        throw error;
-      options.onGrantLost?.(error);
-    }
-    await sleep(clock, RETRY_MS2, signal);
+var PAUSE_MS4 = 500;
+
+class GrantWait {
+  clients;
+  calls;
+  options;
+  since;
+  #clock;
+  #contactDeadline;
+  #contact;
+  #mayBeOwnPermit;
+  #previousError = null;
+  constructor(clients, calls, options, since) {
+    this.clients = clients;
+    this.calls = calls;
+    this.options = options;
+    this.since = since;
+    const { connectTimeoutMs = Infinity, waitsForOwner = false } = options;
+    this.#clock = clients.runtime.clock;
+    this.#contactDeadline = this.#clock.now() + connectTimeoutMs;
+    this.#contact = connectTimeoutMs === Infinity ? "established" : "none";
+    this.#mayBeOwnPermit = waitsForOwner;
   }
-}
-async function awaitGrant(clients, calls, {
-  waitMs,
-  waitedMs = 0,
-  connectTimeoutMs = Infinity,
-  waitsForOwner = false,
-  signal,
-  onUnreleased
-}, since) {
-  const { clock } = clients.runtime;
-  const remainingMs = () => Math.max(0, since + waitMs - clock.now());
-  let refusal = null;
-  let giveUpAt = clock.now() + connectTimeoutMs;
-  let mayBeOwnPermit = waitsForOwner;
-  let isProbe = false;
-  for (;; ) {
-    const totalMs = remainingMs();
-    const nextMs = Math.min(isProbe ? PROBE_WAIT_MS : LONGEST_WAIT_MS, totalMs);
-    let isLastWait = nextMs === totalMs;
-    const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
-    try {
-      return await grantByCall(clients, calls, wait, onUnreleased).catch((error) => {
-        if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS))
-          throw error;
-        isLastWait = true;
-        return grantByStream(clients, calls, totalMs, signal);
-      });
-    } catch (error) {
-      if (totalMs < PAUSE_MS5 && HedgerowError.is(error, "not_acquired"))
-        throw refusal ?? error;
-      refusal = HedgerowError.is(error, "already_held") ? error : null;
-      const leftMs = remainingMs();
-      const isOver = leftMs < 1 || signal.aborted;
-      if (isOver || !(error instanceof HedgerowError) || !mayKeepWaiting(error))
-        throw error;
-      if (refusal !== null && !mayBeOwnPermit)
-        throw error;
-      mayBeOwnPermit ||= isOutcomeUnknownToClient(error) || error.code === "canceled";
-      if (hasNodeResponded(error))
-        giveUpAt = Infinity;
-      if (clock.now() >= giveUpAt && (isProbe || !isOutcomeUnknownToClient(error)))
-        throw error;
-      isProbe = giveUpAt < Infinity && isOutcomeUnknownToClient(error);
-      if (error.code === "not_acquired") {
-        if (isLastWait)
-          throw error;
-        continue;
+  async granted() {
+    for (;; ) {
+      const leftMs = this.#leftMs();
+      const longestMs = this.#contact === "probing" ? PROBE_WAIT_MS : LONGEST_WAIT_MS;
+      const call = { leftMs, waitMs: Math.min(longestMs, leftMs) };
+      try {
+        return await this.#send(call);
+      } catch (error) {
+        if (!(error instanceof HedgerowError) || !this.#mayContinue(call, error))
+          throw this.#finalError(call, error);
+        this.#previousError = error;
+        if (error.code !== "not_acquired")
+          await this.#pauseAfter(error);
       }
-      if (!HedgerowError.is(error, "already_held", "canceled"))
-        clients.onRetry(error);
-      await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS5, error.retryDelayMs ?? 0)), signal);
     }
+  }
+  async #send(call) {
+    const { clients, calls } = this;
+    const { waitedMs = 0, signal, onUnreleased } = this.options;
+    const wait = {
+      waitMs: call.waitMs,
+      waitedMs: waitedMs + this.#clock.now() - this.since,
+      signal
+    };
+    try {
+      return await grantByCall(clients, calls, wait, onUnreleased);
+    } catch (error) {
+      if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS))
+        throw error;
+      call.waitMs = call.leftMs;
+      return await grantByStream(clients, calls, call.waitMs, signal);
+    }
+  }
+  #mayContinue({ leftMs, waitMs }, error) {
+    if (this.#leftMs() < 1 || this.options.signal.aborted || !isTemporary(error))
+      return false;
+    if (error.code === "not_acquired" && waitMs === leftMs)
+      return false;
+    if (error.code === "already_held" && !this.#mayBeOwnPermit)
+      return false;
+    const isBroken = isOutcomeUnknownToClient(error);
+    this.#mayBeOwnPermit ||= isBroken || error.code === "canceled";
+    if (hasNodeResponded(error))
+      this.#contact = "established";
+    if (this.#contact === "established")
+      return true;
+    const needsProbe = isBroken && this.#contact === "none";
+    this.#contact = isBroken ? "probing" : "none";
+    return needsProbe || this.#clock.now() < this.#contactDeadline;
+  }
+  #finalError({ leftMs }, error) {
+    const wasTooShort = leftMs < PAUSE_MS4 && HedgerowError.is(error, "not_acquired");
+    const previous = this.#previousError;
+    return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
+  }
+  #pauseAfter(error) {
+    const pauseMs = Math.min(this.#leftMs(), Math.max(PAUSE_MS4, error.retryDelayMs ?? 0));
+    if (!HedgerowError.is(error, "already_held", "canceled"))
+      this.clients.onRetry(error);
+    return sleep(this.#clock, pauseMs, this.options.signal);
+  }
+  #leftMs() {
+    return Math.max(0, this.since + this.options.waitMs - this.#clock.now());
   }
 }
 function hasNodeResponded(error) {
@@ -4906,7 +3575,7 @@ function hasNodeResponded(error) {
     return HedgerowError.is(error.cause, "not_acquired");
   return error.code !== "unavailable";
 }
-function mayKeepWaiting(error) {
+function isTemporary(error) {
   if (error.retryDelayMs === NEVER_MS)
     return false;
   return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");
@@ -4929,8 +3598,9 @@ async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, wai
       }
     };
     const { id, lease } = await calls.acquire(acquiring, request, { ...limits, acquisition });
+    const granted = { id, lease, sentAt };
     return {
-      ...{ id, lease, sentAt },
+      ...granted,
       renew: (call) => calls.renew(holding, { id, hold }, call),
       release: (call) => calls.release(holding, { id, hold }, call)
     };
@@ -4940,11 +3610,41 @@ async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, wai
     __callDispose(__stack, _err, _hasErr);
   }
 }
-function canceledError2(what) {
+
+// src/client/claims/acquire-claim.ts
+var RETRY_MS2 = 100;
+async function acquireClaim(clients, calls, options) {
+  const { clock } = clients.runtime;
+  const { what, signal, onUnreleased, onBlocked } = options;
+  const since = clock.now();
+  for (;; ) {
+    const grant = await new GrantWait(clients, calls, options, since).granted();
+    if (signal.aborted) {
+      await grant.release({ timeoutMs: RESPONSE_MS }).catch(onUnreleased);
+      throw canceledError(what);
+    }
+    try {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased, onBlocked }, grant, signal);
+      if (!signal.aborted)
+        return claim;
+      await claim.release();
+      throw canceledError(what);
+    } catch (error) {
+      if (signal.aborted)
+        throw canceledError(what);
+      const isOver = clock.now() >= since + options.waitMs;
+      if (isOver || !HedgerowError.is(error, "claim_lost"))
+        throw error;
+      options.onGrantLost?.(error);
+    }
+    await sleep(clock, RETRY_MS2, signal);
+  }
+}
+function canceledError(what) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
 }
 
-// src/client/cluster/claims/older-release-check.ts
+// src/client/claims/older-release-check.ts
 var TRUST_MS = 1e4;
 
 class OlderReleaseCheck {
@@ -4966,7 +3666,7 @@ class OlderReleaseCheck {
   }
 }
 
-// src/client/cluster/claims/client-claims.ts
+// src/client/claims/client-claims.ts
 var DEADLINE_GRACE_MS = 250;
 var MIN_RESPONSE_MS = 1000;
 
@@ -5037,7 +3737,11 @@ class ClientClaims {
       claim.ended.then(() => this.#held.delete(claim));
       return claim;
     });
-    return this.#track(acquisition).catch((error) => Promise.reject(withFix(error)));
+    return this.#track(acquisition).catch((error) => {
+      if (!this.#stopped.signal.aborted)
+        throw withFix(error);
+      return rejectAfterTurn(this.options.runtime.clock, withFix(error));
+    });
   }
   #track(acquisition) {
     this.#acquisitions.add(acquisition);
@@ -5128,117 +3832,1276 @@ function waitTimeoutError(what, { timeoutMs }, reason, cause) {
   return new HedgerowError("timeout", `${problem}: try again, or raise timeoutMs`, { cause });
 }
 
-// src/runtime/signal-listener.ts
-var STOP_LIMIT_MS = 8000;
-var ERRORS_MS = 100;
-var UNCAUGHT = ["uncaughtException", "unhandledRejection"];
-var ALL_LISTENERS = Symbol.for("hedgerow.signal-listeners");
-function allListeners() {
-  const shared = globalThis;
-  shared[ALL_LISTENERS] ??= { functions: new WeakSet, stopping: new Set };
-  return shared[ALL_LISTENERS];
-}
-function programListens(signal) {
-  const { functions } = allListeners();
-  const others = globalThis.process.listeners(signal).filter((each) => !functions.has(each));
-  return others.length > signalExitListeners();
-}
-
-class SignalListener {
-  clock;
-  signals;
-  onSignal;
-  #signaledAt = null;
-  constructor(clock, signals, onSignal) {
-    this.clock = clock;
-    this.signals = signals;
-    this.onSignal = onSignal;
-    allListeners().functions.add(onSignal);
-  }
-  listen(order) {
-    const { process: process2 } = globalThis;
-    for (const signal of this.signals.filter((each) => !isIgnored(each))) {
-      const listener = this.onSignal;
-      if (order === "first")
-        process2.prependListener(signal, listener);
-      else
-        process2.on(signal, listener);
-    }
-  }
-  unlisten() {
-    for (const signal of this.signals)
-      globalThis.process.off(signal, this.onSignal);
-  }
-  stopAndEnd(signal, stop, extraMs) {
-    const now = this.clock.now();
-    if (this.#signaledAt === null) {
-      this.#signaledAt = now;
-      allListeners().stopping.add(this);
-      this.clock.schedule(STOP_LIMIT_MS + extraMs, () => this.#end(signal));
-      stop().then(() => this.#end(signal));
-    } else if (now - this.#signaledAt >= SAME_SIGNAL_MS) {
-      this.#end(signal);
-    }
-  }
-  #end(signal) {
-    const { stopping } = allListeners();
-    this.unlisten();
-    stopping.delete(this);
-    if (stopping.size === 0)
-      endBySignal(signal);
-  }
-}
-async function stopDespiteErrors(clock, stops) {
-  const { process: process2 } = globalThis;
-  for (const event of UNCAUGHT)
-    process2.on(event, printUnlessInterrupted);
-  await Promise.allSettled(stops.map((stop) => stop()));
-  clock.schedule(ERRORS_MS, () => {
-    for (const event of UNCAUGHT)
-      process2.off(event, printUnlessInterrupted);
-  });
-}
-function printUnlessInterrupted(error) {
-  const reason = isError(error) && error.name === "AbortError" ? error.cause : error;
-  if (!(isError(reason) && reason.name === "HedgerowError"))
-    console.error(error);
-}
-
-// src/client/close-on-signal.ts
-class SignaledClients {
-  #clients = new Set;
-  #clock = webRuntime().clock;
-  #listener = new SignalListener(this.#clock, ["SIGTERM", "SIGINT"], (signal) => this.#onSignal(signal));
-  add(client) {
-    if (this.#clients.size === 0)
-      this.#listener.listen("first");
-    this.#clients.add(client);
-  }
-  delete(client) {
-    this.#clients.delete(client);
-    if (this.#clients.size === 0)
-      this.#listener.unlisten();
-  }
-  #onSignal(signal) {
-    const clients = [...this.#clients];
-    const closes = clients.map(({ close }) => close);
-    const closeAll = () => stopDespiteErrors(this.#clock, closes);
-    const graceMs = Math.max(0, ...clients.map((client) => client.graceMs()));
-    if (programListens(signal))
-      closeAll();
-    else
-      this.#listener.stopAndEnd(signal, closeAll, graceMs);
-  }
-}
-var signaledClients = null;
-function closeAtSignals(client, closed) {
-  signaledClients ??= new SignaledClients;
-  signaledClients.add(client);
-  onAbort(closed, () => signaledClients?.delete(client));
-}
-
 // src/client/client.ts
 import { makeAnyClient } from "@connectrpc/connect";
+
+// src/client/transport/calls.ts
+import {
+  create as create6,
+  isMessage as isMessage3
+} from "@bufbuild/protobuf";
+
+// src/rpc/acknowledgement.ts
+var FIELDS = {
+  "hedgerow.v1.AppendResponse": "timestamp",
+  "hedgerow.v1.AcquirePermitResponse": "outcome",
+  "hedgerow.v1.PutResponse": "timestamp",
+  "hedgerow.v1.TransactResponse": "timestamp",
+  "hedgerow.v1.ListResponse": "cursor",
+  "hedgerow.v1.AcquireSemaphoreResponse": "owner",
+  "hedgerow.v1.StatusResponse": "node"
+};
+function checkAcknowledgement(reply) {
+  const field = FIELDS[reply.$typeName];
+  if (field === undefined || reply[field])
+    return reply;
+  throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
+}
+
+// src/observe/trace-context.ts
+var storage = null;
+function inCurrentTrace(run) {
+  return storage === null ? run : storage.bind(run);
+}
+
+// src/concurrency/deadlines.ts
+var SCAN_AHEAD_MS = 5;
+var EXPIRED_PER_TURN = 100;
+
+class Deadlines {
+  clock;
+  #entries = new Set;
+  #soon = [];
+  #scanAt = Number.POSITIVE_INFINITY;
+  #timer = null;
+  #firesAt = Number.POSITIVE_INFINITY;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  add(entry) {
+    this.#entries.add(entry);
+    if (entry.deadline < this.#scanAt)
+      this.#scanAt = entry.deadline;
+    if (entry.deadline < this.#firesAt)
+      this.#arm(entry.deadline);
+  }
+  delete(entry) {
+    if (this.#entries.delete(entry) && this.#entries.size === 0)
+      this.#clear();
+  }
+  get open() {
+    return this.#entries;
+  }
+  #arm(at) {
+    this.#timer?.cancel();
+    this.#firesAt = at;
+    this.#timer = this.clock.schedule(at - this.clock.now(), () => this.#fire());
+  }
+  #disarm() {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#firesAt = Number.POSITIVE_INFINITY;
+  }
+  #clear() {
+    this.#disarm();
+    if (this.#soon.length > 0)
+      this.#soon = [];
+    this.#scanAt = Number.POSITIVE_INFINITY;
+  }
+  #fire() {
+    this.#disarm();
+    const now = this.clock.now();
+    if (this.#scanAt <= now && this.#soonestAt > now)
+      this.#scan(now + SCAN_AHEAD_MS);
+    const due = [];
+    while (this.#soonestAt <= now && due.length < EXPIRED_PER_TURN) {
+      const entry = this.#soon.pop();
+      if (this.#entries.delete(entry))
+        due.push(entry);
+    }
+    const next = Math.min(this.#soonestAt, this.#scanAt);
+    if (this.#entries.size === 0)
+      this.#clear();
+    else if (next < Number.POSITIVE_INFINITY)
+      this.#arm(Math.max(now, next));
+    for (const entry of due)
+      entry.expire();
+  }
+  get #soonestAt() {
+    return this.#soon.at(-1)?.deadline ?? Number.POSITIVE_INFINITY;
+  }
+  #scan(until) {
+    const soon = [];
+    let scanAt = Number.POSITIVE_INFINITY;
+    for (const entry of this.#entries) {
+      if (entry.deadline <= until)
+        soon.push(entry);
+      else if (entry.deadline < scanAt)
+        scanAt = entry.deadline;
+    }
+    this.#soon = soon.sort((a, b) => a.deadline - b.deadline).reverse();
+    this.#scanAt = scanAt;
+  }
+}
+
+// src/concurrency/event-loop-budget.ts
+var TURN_MS = 10;
+var MESSAGE_BYTES = 64 * 1024;
+var streamBudgets = new WeakMap;
+var callBudgets = new WeakMap;
+function shared(all, clock) {
+  const known = all.get(clock);
+  if (known !== undefined)
+    return known;
+  const budget = new EventLoopBudget(clock);
+  all.set(clock, budget);
+  return budget;
+}
+
+class EventLoopBudget {
+  clock;
+  onUsedUp = null;
+  #endsAt = null;
+  #waiting = new Set;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  static ofStreams(clock) {
+    return shared(streamBudgets, clock);
+  }
+  static ofCalls(clock) {
+    return shared(callBudgets, clock);
+  }
+  hasTime() {
+    this.#endsAt ??= this.#start();
+    return this.clock.now() < this.#endsAt;
+  }
+  waitIfSpent() {
+    if (this.hasTime())
+      return;
+    return new Promise((resolve) => void this.#waiting.add(resolve));
+  }
+  #start() {
+    this.clock.schedule(0, () => {
+      this.#endsAt = null;
+      if (this.#waiting.size === 0)
+        return;
+      this.onUsedUp?.();
+      this.#resumeWaiting();
+    });
+    return this.clock.now() + TURN_MS;
+  }
+  async #resumeWaiting() {
+    const endsAt = this.#start();
+    this.#endsAt = endsAt;
+    for (const resume of this.#waiting) {
+      this.#waiting.delete(resume);
+      resume();
+      await null;
+      if (this.clock.now() >= endsAt)
+        return;
+    }
+  }
+}
+
+// src/concurrency/call-limiter.ts
+var MIB = 1024 * 1024;
+var CALL_BOUNDS = {
+  running: 1024,
+  runningBytes: 64 * MIB,
+  waiting: 65536,
+  waitingBytes: 256 * MIB
+};
+var MAX_WAIT_FRACTION = 0.9;
+
+class CallLimiter {
+  clock;
+  bounds;
+  #running = 0;
+  #runningBytes = 0;
+  #waiting = 0;
+  #waitingBytes = 0;
+  #first = null;
+  #last = null;
+  #isStarting = false;
+  #deadlines;
+  #budget;
+  constructor(clock, shutdown, bounds = CALL_BOUNDS) {
+    this.clock = clock;
+    this.bounds = bounds;
+    this.#deadlines = new Deadlines(clock);
+    this.#budget = EventLoopBudget.ofCalls(clock);
+    onAbort(shutdown, () => {
+      while (this.#first !== null)
+        this.#first.cancel();
+    });
+  }
+  run(operation, bytes, work, bind = inCurrentTrace) {
+    return new Promise((resolve, reject) => {
+      operation.check();
+      if (this.#mayStartNow(bytes))
+        return this.#start({ bytes, work, resolve, reject });
+      this.#checkCapacity(operation, bytes);
+      this.#push(operation, { bytes, work: bind(work), resolve, reject });
+      this.#startNext();
+    });
+  }
+  #mayStartNow(bytes) {
+    const isFirst = this.#waiting === 0 && !this.#isStarting;
+    return isFirst && this.#fits(bytes) && this.#budget.hasTime();
+  }
+  #start({ work, bytes, resolve, reject }) {
+    this.#running++;
+    this.#runningBytes += bytes;
+    const end = () => {
+      this.#running--;
+      this.#runningBytes -= bytes;
+      if (this.#waiting > 0)
+        this.#startNext();
+    };
+    let running;
+    try {
+      running = work();
+    } catch (error) {
+      running = Promise.reject(error);
+    }
+    running.then((result) => {
+      end();
+      resolve(result);
+    }, (error) => {
+      end();
+      reject(error);
+    });
+  }
+  #checkCapacity({ what }, bytes) {
+    const { waiting, waitingBytes } = this.bounds;
+    const isFull = this.#waiting >= waiting;
+    if (!isFull && (this.#waiting === 0 || this.#waitingBytes + bytes <= waitingBytes))
+      return;
+    const message = `${what}: ${this.#waiting} calls are waiting here already: try again later`;
+    throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
+  }
+  #push(operation, work) {
+    const { callerSignal, deadline, timeoutMs } = operation;
+    const fail = (error) => {
+      this.#leave(call);
+      work.reject(error);
+    };
+    const cancel = () => fail(operation.ended ?? notStartedError(operation));
+    const call = {
+      ...work,
+      next: null,
+      isOver: false,
+      deadline: deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs,
+      expire: () => fail(notStartedError(operation)),
+      cancel,
+      unfollow: callerSignal && onAbort(callerSignal, cancel)
+    };
+    if (this.#last === null)
+      this.#first = call;
+    else
+      this.#last.next = call;
+    this.#last = call;
+    this.#waiting++;
+    this.#waitingBytes += call.bytes;
+    this.#deadlines.add(call);
+  }
+  #leave(call) {
+    call.isOver = true;
+    for (let first = this.#first;first?.isOver === true; first = this.#first) {
+      this.#first = first.next;
+      first.next = null;
+    }
+    if (this.#first === null)
+      this.#last = null;
+    this.#waiting--;
+    this.#waitingBytes -= call.bytes;
+    this.#deadlines.delete(call);
+    call.unfollow?.();
+  }
+  async #startNext() {
+    if (this.#isStarting)
+      return;
+    this.#isStarting = true;
+    for (let call = this.#next();call !== null; call = this.#next()) {
+      const turn = this.#budget.waitIfSpent();
+      if (turn !== undefined) {
+        await turn;
+        continue;
+      }
+      if (call.deadline <= this.clock.now()) {
+        call.expire();
+      } else {
+        this.#leave(call);
+        this.#start(call);
+      }
+      await null;
+    }
+    this.#isStarting = false;
+  }
+  #next() {
+    return this.#first !== null && this.#fits(this.#first.bytes) ? this.#first : null;
+  }
+  #fits(bytes) {
+    if (this.#running === 0)
+      return true;
+    const { running, runningBytes } = this.bounds;
+    return this.#running < running && this.#runningBytes + bytes <= runningBytes;
+  }
+}
+function notStartedError({ what, timeoutMs }) {
+  const waitedMs = Math.round(MAX_WAIT_FRACTION * timeoutMs);
+  const message = `${what}: not started within ${waitedMs} ms: make fewer calls at once`;
+  return new HedgerowError("overloaded", message);
+}
+
+// src/runtime/async-context.ts
+class AsyncContext {
+  #storage = null;
+  get current() {
+    return this.#storage?.getStore();
+  }
+  run(value, work) {
+    if (this.#storage === null) {
+      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+      if (hooks === undefined)
+        return work();
+      this.#storage = new hooks.AsyncLocalStorage;
+    }
+    return this.#storage.run(value, work);
+  }
+}
+function inCurrentContext(work) {
+  const { promise: started, resolve: start } = promiseWithResolvers();
+  const result = started.then(work);
+  return () => {
+    start();
+    return result;
+  };
+}
+
+// src/client/transport/attempt-sender.ts
+import {
+  create as create3
+} from "@bufbuild/protobuf";
+
+// src/client/transport/idle-timeout.ts
+var IDLE_TIMEOUT_MS = 12000;
+function withIdleTimeout(http, clock, idleMs = IDLE_TIMEOUT_MS) {
+  function unlessIdle(url, arrival) {
+    return new Promise((resolve, reject) => {
+      const timer = clock.schedule(idleMs, () => reject(idleError(url, idleMs)));
+      const cancel = () => timer.cancel();
+      arrival.then(cancel, cancel);
+      arrival.then(resolve, reject);
+    });
+  }
+  function chunksOf(url, body) {
+    const chunks = body[Symbol.asyncIterator]();
+    const next = () => unlessIdle(url, chunks.next());
+    return { [Symbol.asyncIterator]: () => ({ next, throw: (error) => Promise.reject(error) }) };
+  }
+  return async (request, isStreamed) => {
+    const response = await unlessIdle(request.url, http(request, isStreamed));
+    return { ...response, body: chunksOf(request.url, response.body) };
+  };
+}
+function idleError(url, idleMs) {
+  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${idleMs / 1000} s`;
+  return new HedgerowError("timeout", `${problem}: check the node and the network`);
+}
+
+// src/client/transport/sharing/call-kinds.ts
+var METHODS = HedgerowService.method;
+var BATCH_METHODS = [
+  METHODS.batchReads,
+  METHODS.batchWrites,
+  METHODS.batchClaims
+];
+function batchMethodOf(method, request, { acquisition }) {
+  switch (method) {
+    case METHODS.get: {
+      const { limit, pageToken } = request;
+      const isNewest = Number(limit) === 0 || Number(limit) === 1;
+      return isNewest && !pageToken ? METHODS.batchReads : null;
+    }
+    case METHODS.put:
+    case METHODS.transact:
+      return METHODS.batchWrites;
+    case METHODS.delete:
+    case METHODS.purge:
+      return request.prefix ? null : METHODS.batchWrites;
+    case METHODS.acquireLock:
+    case METHODS.acquireSemaphore:
+      return acquisition === undefined ? null : METHODS.batchClaims;
+    case METHODS.releaseLock:
+    case METHODS.releaseSemaphore:
+      return METHODS.batchClaims;
+    default:
+      return null;
+  }
+}
+
+// src/client/transport/attempt-sender.ts
+var WITH_HEARTBEATS = new Set([
+  HedgerowService.method.watchLog,
+  HedgerowService.method.watchPrefix,
+  HedgerowService.method.watchAttachment
+]);
+
+class AttemptSender {
+  options;
+  clock;
+  shared;
+  shutdown;
+  #transports;
+  constructor(options, clock, shared, shutdown) {
+    this.options = options;
+    this.clock = clock;
+    this.shared = shared;
+    this.shutdown = shutdown;
+    this.#transports = new Map(options.urls.map((url) => [url, connectionTo({ ...options, url })]));
+  }
+  unary(url, method, request, timeoutMs, options, operation) {
+    return this.#isPlain(options) ? this.#plainCall(url, method, request, wireMs(timeoutMs), options, operation) : this.connectCall(url, method, request, timeoutMs, options, operation);
+  }
+  stream(url, method, requests, options, operation) {
+    const { signal } = operation;
+    const headers = new Headers(options.headers);
+    if (operation.deadline !== Infinity)
+      headers.set("connect-timeout-ms", `${wireMs(operation.remainingMs())}`);
+    const first = Symbol.asyncIterator in requests ? undefined : requests[0];
+    if (WITH_HEARTBEATS.has(method) && first !== undefined)
+      return this.#openWatch(url, method, first, signal, headers, options);
+    const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
+    return this.#transportTo(url).stream(method, signal, undefined, headers, input);
+  }
+  async connectCall(url, method, request, timeoutMs, options, { what, signal }) {
+    let __stack = [];
+    try {
+      const wholeMs = wireMs(timeoutMs);
+      const attempt = __using(__stack, new Operation(this.clock, what, { signal }, wholeMs), 0);
+      const headers = new Headers(options.headers);
+      headers.set("connect-timeout-ms", `${wholeMs}`);
+      try {
+        return await this.#transportTo(url).unary(method, attempt.signal, undefined, headers, request);
+      } catch (error) {
+        throw attempt.ended ?? error;
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #plainCall(url, method, request, timeoutMs, options, { what, callerSignal: signal }) {
+    let __stack = [];
+    try {
+      const attempt = __using(__stack, new Operation(this.clock, what, { signal }, timeoutMs, this.shutdown), 0);
+      const { http, headers, graceMs, shareRequests } = this.options;
+      const connection = { url, http, headers, graceMs };
+      const encoded = codecOf(method).request.serialize(request);
+      const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
+      const response = carrier ? await this.shared.call(carrier, {
+        connection,
+        method,
+        request: encoded,
+        authorization: await this.options.authorization(),
+        attempt,
+        acquisition: options.acquisition
+      }) : await plainCall(connection, method, encoded, attempt);
+      return response;
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #openWatch(url, method, request, signal, headers, options) {
+    const http = withIdleTimeout(this.options.http, this.clock, options.idleMs);
+    const connection = { ...this.options, url, http };
+    if (!this.#isPlain(options)) {
+      const input = fromArray([request]);
+      return await connectionTo(connection).stream(method, signal, undefined, headers, input);
+    }
+    const message = create3(method.input, request);
+    const response = await plainStream(connection, method, message, signal, headers);
+    return response;
+  }
+  #isPlain({ headers, onTrailer }) {
+    return this.options.interceptors.length === 0 && !headers && !onTrailer;
+  }
+  #transportTo(url) {
+    return this.#transports.get(url);
+  }
+}
+function wireMs(ms) {
+  return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
+}
+async function* fromArray(items) {
+  yield* items;
+}
+
+// src/rpc/limits.ts
+var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
+var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
+var MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
+var SLOWEST_RATE = 0.95;
+
+// src/client/transport/log-time.ts
+var VALID_MS = 45000;
+var FRESH_MS = 300000;
+
+class LogTime {
+  clock;
+  #reading = 0;
+  #readAt = Number.NEGATIVE_INFINITY;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  update(reading) {
+    if (reading <= this.#estimate())
+      return;
+    this.#reading = reading;
+    this.#readAt = this.clock.now();
+  }
+  forget() {
+    this.#readAt = Number.NEGATIVE_INFINITY;
+  }
+  validUntil() {
+    const estimate = this.#estimate();
+    return estimate === 0 ? null : estimate + VALID_MS * 1000;
+  }
+  #estimate() {
+    const ageMs = this.clock.now() - this.#readAt;
+    return ageMs > FRESH_MS ? 0 : this.#reading + Math.floor(ageMs * SLOWEST_RATE * 1000);
+  }
+}
+
+// src/client/transport/node-addresses.ts
+class NodeAddresses {
+  urls;
+  #current = 0;
+  byNode = new Map;
+  constructor(urls) {
+    this.urls = urls;
+  }
+  get current() {
+    return this.urls[this.#current];
+  }
+  leave(url) {
+    if (url === this.current)
+      this.#current = (this.#current + 1) % this.urls.length;
+  }
+  prefer(url) {
+    const index = this.urls.indexOf(url);
+    if (index >= 0)
+      this.#current = index;
+  }
+}
+
+// src/client/transport/older-releases.ts
+import { isMessage } from "@bufbuild/protobuf";
+
+// src/portable/version-text.ts
+function versionOf({ id, timestamp }) {
+  return id === NO_APPEND_ID ? `-@${timestamp}` : id;
+}
+
+// src/client/transport/older-releases.ts
+function fillVersions(response) {
+  for (const each of versionsIn(response))
+    each.version ||= versionOf({ id: each.id, timestamp: microsOf(each.timestamp) });
+}
+function versionsIn(response) {
+  if (isMessage(response, PutResponseSchema))
+    return [response];
+  if (isMessage(response, GetResponseSchema))
+    return response.entries;
+  return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
+}
+function attemptError(error, request, url) {
+  const { ifVersion } = request ?? {};
+  if (error.current !== NO_APPEND_ID || !ifVersion?.startsWith(`${NO_APPEND_ID}@`))
+    return error;
+  const problem = `put: ${url} is of an older release, which cannot compare versions of noAppend puts`;
+  return new HedgerowError("not_supported", `${problem}: update the node`);
+}
+
+// src/client/transport/pages.ts
+function needsPages({ limit, pageToken }) {
+  return pageToken === undefined && (limit > 1n || limit === -1n);
+}
+async function* pagesOf(request, send) {
+  let lastId;
+  for (let pageToken = "";; ) {
+    const page = await send({ ...request, pageToken });
+    const { entries, nextPageToken } = page;
+    if (nextPageToken === undefined && lastId !== undefined) {
+      const last = entries.findIndex(({ id }) => id === lastId);
+      page.entries = last === -1 ? [] : entries.slice(last + 1);
+    }
+    yield page;
+    if (nextPageToken === undefined || nextPageToken === "")
+      return;
+    pageToken = nextPageToken;
+    lastId = entries.at(-1)?.id;
+  }
+}
+async function wholeHistory(request, send) {
+  const pages = pagesOf(request, send);
+  const whole = (await pages.next()).value;
+  for await (const { entries } of pages)
+    for (const entry of entries)
+      whole.entries.push(entry);
+  delete whole.nextPageToken;
+  return whole;
+}
+
+// src/client/transport/retrier.ts
+import { create as create4, isMessage as isMessage2 } from "@bufbuild/protobuf";
+import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
+
+// src/client/transport/sharing/shared-attempt.ts
+import { durationFromMs as durationFromMs3, durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
+import { ConnectError as ConnectError5 } from "@connectrpc/connect";
+class NotSent {
+  reason;
+  constructor(reason) {
+    this.reason = reason;
+  }
+}
+var UNSENT = { kind: "unsent" };
+
+class SharedAttempt {
+  options;
+  #response = promiseWithResolvers();
+  #state = UNSENT;
+  #hasEnded = false;
+  constructor(options) {
+    this.options = options;
+  }
+  async response() {
+    try {
+      return await this.options.attempt.race(this.#response.promise);
+    } catch (error) {
+      this.#hasEnded = true;
+      const state = this.#state;
+      if (state.kind === "alone")
+        return await state.response;
+      if (state.kind === "unsent")
+        throw new NotSent(this.#notSentError(error));
+      if (!this.#isAbandonedAcquisition)
+        state.leave();
+      throw error;
+    }
+  }
+  confirmWanted() {
+    if (this.#hasEnded)
+      return false;
+    const { attempt, acquisition } = this.options;
+    const reason = acquisition?.canceled.aborted ? canceledError2(attempt) : attempt.ended;
+    if (reason !== null)
+      this.#response.reject(reason);
+    return reason === null;
+  }
+  async sendAlone() {
+    this.#state = UNSENT;
+    if (!this.confirmWanted())
+      return;
+    const { connection, method, authorization, attempt } = this.options;
+    const request = this.#requestNow();
+    const response = plainCall(withAuthorization(connection, authorization), method, request, attempt);
+    this.#state = { kind: "alone", response };
+    await response.then(this.#response.resolve, this.#response.reject);
+  }
+  joinBatch(leave) {
+    const { connection, method, request, attempt } = this.options;
+    this.#state = { kind: "in batch", leave };
+    const timeoutMs = Math.max(1, Math.ceil(attempt.remainingMs() - (connection.graceMs ?? 0)));
+    return { method: method.name, request, timeoutMs };
+  }
+  settle({ outcome }, header) {
+    if (outcome.case === "response")
+      this.#respond(outcome.value, header);
+    else if (outcome.case === "error")
+      this.fail(errorOf(outcome.value));
+    else if (outcome.case === "sendAlone" && outcome.value)
+      this.sendAlone();
+    else
+      this.fail(new HedgerowError("outcome_unknown", "the result is empty: update the client"));
+  }
+  fail(error) {
+    this.#response.reject(this.options.attempt.ended ?? error);
+  }
+  #requestNow() {
+    const { method, request, attempt, acquisition } = this.options;
+    if (!acquisition?.mayWait)
+      return request;
+    const elapsedMs = Math.floor(attempt.timeoutMs - attempt.remainingMs());
+    if (elapsedMs < 1)
+      return request;
+    const codec = codecOf(method).request;
+    const message = codec.parse(request);
+    message.wait = durationFromMs3(Math.max(1, durationMs4(message.wait) - elapsedMs));
+    message.waited = durationFromMs3(durationMs4(message.waited) + elapsedMs);
+    return codec.serialize(message);
+  }
+  #respond(bytes, header) {
+    let message;
+    try {
+      message = codecOf(this.options.method).response.parse(bytes);
+    } catch (error) {
+      this.fail(error);
+      return;
+    }
+    if (this.#isAbandonedAcquisition)
+      this.#abandonGrant(message);
+    else
+      this.#response.resolve({ header, message });
+  }
+  #abandonGrant(grant) {
+    this.options.acquisition?.onLateGrant(grant);
+    this.fail(canceledError2(this.options.attempt));
+  }
+  get #isAbandonedAcquisition() {
+    const { acquisition, attempt } = this.options;
+    return acquisition !== undefined && attempt.callerSignal?.aborted === true;
+  }
+  #notSentError(reason) {
+    const { what, timeoutMs, callerSignal } = this.options.attempt;
+    if (reason.code !== "timeout" || callerSignal?.aborted)
+      return reason;
+    const message = `${what}: not started within ${timeoutMs} ms: raise timeoutMs, or make fewer calls at once`;
+    return new HedgerowError("overloaded", message);
+  }
+}
+function withAuthorization(connection, authorization) {
+  return { ...connection, headers: async () => headersWith(authorization) };
+}
+function errorOf({ status, message, detail }) {
+  const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
+  return fromConnectError(new ConnectError5(message, status, undefined, details));
+}
+function canceledError2({ what }) {
+  return new HedgerowError("canceled", `${what}: canceled by the caller`);
+}
+
+// src/client/transport/retrier.ts
+var PAUSE = { first: 50, longest: 1000 };
+var MIN_ATTEMPT_MS = 1000;
+var MIN_RETRY_MS = 50;
+var RETRIES_WITHOUT_DEADLINE = 20;
+var RECOVERED_MS = 5000;
+var LOCATE_TIMEOUT_MS = 1000;
+
+class Retrier {
+  options;
+  runtime;
+  addresses;
+  sender;
+  constructor(options, runtime, addresses, sender) {
+    this.options = options;
+    this.runtime = runtime;
+    this.addresses = addresses;
+    this.sender = sender;
+  }
+  async run(operation, send, { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity }) {
+    const { clock } = this.runtime;
+    let hadUnknownOutcome = false;
+    for (let attempt = 0;; attempt++) {
+      const url = this.addresses.current;
+      const began = clock.now();
+      try {
+        const { ended } = operation;
+        if (ended !== null)
+          throw new NotSent(ended);
+        const timeoutMs = attempt < retries ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs) : operation.remainingMs();
+        return await send(url, timeoutMs);
+      } catch (thrown) {
+        const isSent = !(thrown instanceof NotSent);
+        const error = isSent ? operation.ended ?? attemptError(failureOf(thrown), request, url) : thrown.reason;
+        const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
+        if (operation.deadline === Infinity && isRecovered)
+          attempt = 0;
+        const pauseMs = this.#pauseMs(attempt, error);
+        const isOver = !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
+        if (isOver || !mayRepeat(error, idempotency)) {
+          if (error.code === "timeout" || error.code === "stopped")
+            this.addresses.leave(url);
+          if (hasEffect && isSent && operation.ended !== null)
+            throw interruptedError(operation.what, error);
+          throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
+        }
+        hadUnknownOutcome ||= idempotency === "same" && isOutcomeUnknownToClient(error);
+        this.options.onRetry(error);
+        await this.#switchNode(url, error, operation);
+        await sleep(clock, pauseMs, operation.signal).catch(() => {});
+      }
+    }
+  }
+  retriesOf({ deadline }, withoutDeadline = RETRIES_WITHOUT_DEADLINE) {
+    return this.options.retries ?? (deadline === Infinity ? withoutDeadline : Infinity);
+  }
+  #hasTimeForRetry(operation, error, pauseMs) {
+    const { graceMs } = this.options;
+    const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - graceMs);
+    const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
+    return operation.ended === null && neededMs < remainingMs;
+  }
+  #attemptMs(idempotency, operation, waitMs, maxMs) {
+    const remainingMs = operation.remainingMs();
+    if (idempotency === "twice" || this.addresses.urls.length === 1)
+      return remainingMs;
+    return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
+  }
+  #pauseMs(attempt, { retryDelayMs = 0 }) {
+    const round = attempt - (this.addresses.urls.length - 1);
+    if (round < 0)
+      return retryDelayMs;
+    return Math.max(retryDelayMs, backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest));
+  }
+  async #switchNode(url, { leader }, operation) {
+    this.addresses.leave(url);
+    if (leader === undefined || leader.released || this.addresses.urls.length === 1)
+      return;
+    const { byNode } = this.addresses;
+    if (!byNode.has(leader.address))
+      await this.#locate(operation);
+    const leaderUrl = byNode.get(leader.address);
+    if (leaderUrl !== undefined && leaderUrl !== url)
+      this.addresses.prefer(leaderUrl);
+  }
+  async #locate(operation) {
+    const timeoutMs = Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs());
+    const { status } = HedgerowService.method;
+    const request = create4(status.input);
+    const requests = [...new Set(this.addresses.urls)].map(async (url) => {
+      const response = await this.sender.connectCall(url, status, request, timeoutMs, {}, operation);
+      const { node, members } = response.message;
+      const address = members.find(({ name }) => name === node)?.address ?? node;
+      this.addresses.byNode.set(address, url);
+    });
+    await Promise.allSettled(requests);
+  }
+}
+function waitMsOf(request) {
+  const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
+  return isClaim && request.wait !== undefined ? durationMs5(request.wait) : 0;
+}
+
+// src/client/transport/sharing/sent-batch.ts
+import { create as create5 } from "@bufbuild/protobuf";
+import { Code as Code6, ConnectError as ConnectError6 } from "@connectrpc/connect";
+var REFUSALS = [
+  "not_supported",
+  "not_found",
+  "forbidden",
+  "too_large",
+  "invalid_argument"
+];
+var GATEWAY_REFUSALS = new Set([Code6.Unimplemented, Code6.PermissionDenied]);
+
+class SentBatch {
+  options;
+  calls;
+  #open;
+  #operation;
+  #status = 0;
+  #received = "no stream";
+  constructor(options, calls) {
+    this.options = options;
+    this.calls = calls;
+    const { clock, shutdown } = options;
+    const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
+    this.#open = new Map(calls.entries());
+    this.#operation = new Operation(clock, "the request", {}, deadline - clock.now(), shutdown);
+  }
+  async send() {
+    let __stack = [];
+    try {
+      const operation = __using(__stack, this.#operation, 0);
+      try {
+        await this.#readResults();
+        if (this.#open.size > 0)
+          throw shortStreamError();
+      } catch (thrown) {
+        this.#fail(operation.ended ?? thrown);
+        operation.abandon();
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #readResults() {
+    const { method } = this.options;
+    const { connection, authorization } = this.calls[0].options;
+    const http = async (...request) => {
+      const response = await connection.http(...request);
+      this.#status = response.status;
+      return response;
+    };
+    const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
+    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, create5(method.input, { calls }), this.#operation.signal);
+    this.#received = "stream";
+    for await (const response of responses) {
+      for (const result of response.results) {
+        this.#received = "results";
+        this.#take(result.index)?.settle(result, header);
+      }
+    }
+  }
+  #leave(index) {
+    if (this.#take(index) !== undefined && this.#open.size === 0)
+      this.#operation.abandon();
+  }
+  #take(index) {
+    const call = this.#open.get(index);
+    if (this.#open.delete(index) && this.#open.size === 0)
+      this.options.onEnd();
+    return call;
+  }
+  #fail(thrown) {
+    if (this.#open.size === 0)
+      return;
+    const error = failureOf(thrown);
+    const isRefused = this.#isRefusal(thrown, error);
+    const mayHaveStarted = this.#status === 200 && (this.#received === "results" || !isFromNode(thrown));
+    const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
+    const isPage = this.#received === "no stream" && (this.#status === 200 || this.#status === 500);
+    if (isRefused || isPage)
+      this.options.onRefused();
+    for (const [index, call] of this.#open) {
+      if (isRefused)
+        call.sendAlone();
+      else
+        call.fail(failure);
+      this.#take(index);
+    }
+  }
+  #isRefusal(thrown, error) {
+    if (this.#received === "no stream")
+      return isRefusingStatus(this.#status);
+    if (this.#received === "results")
+      return false;
+    if (isFromNode(thrown))
+      return HedgerowError.is(error, ...REFUSALS);
+    return thrown instanceof ConnectError6 && GATEWAY_REFUSALS.has(thrown.code);
+  }
+}
+function isFromNode(thrown) {
+  return thrown instanceof ConnectError6 && thrown.details.length > 0;
+}
+function isRefusingStatus(status) {
+  return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
+}
+function shortStreamError() {
+  return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
+}
+function unknownOutcomeError(cause) {
+  if (isOutcomeUnknownToClient(cause))
+    return cause;
+  return new HedgerowError("outcome_unknown", `the response broke off: ${cause.message}`, {
+    cause
+  });
+}
+
+// src/client/transport/sharing/call-queue.ts
+var MAX_IN_FLIGHT = 2;
+var LATE_MS = 20;
+var AFTER_BATCH_MS = 20;
+var MAX_CALL_BYTES2 = 64 * 1024;
+var MAX_BATCH_CALLS = 256;
+var MAX_BATCH_BYTES = 256 * 1024;
+var CALL_OVERHEAD_BYTES = 40;
+var REFUSED_MS = 60000;
+var EMPTY = { kind: "empty" };
+var COLLECTING = { kind: "collecting" };
+
+class CallQueue {
+  clock;
+  method;
+  shutdown;
+  #state = EMPTY;
+  #queued = [];
+  #flights = [];
+  #batchEndedAt = Number.NEGATIVE_INFINITY;
+  #refusedAt = Number.NEGATIVE_INFINITY;
+  constructor(clock, method, shutdown) {
+    this.clock = clock;
+    this.method = method;
+    this.shutdown = shutdown;
+  }
+  add(call) {
+    if (call.options.request.length > MAX_CALL_BYTES2 || this.#isRefused)
+      return void call.sendAlone();
+    this.#queued.push(call);
+    if (this.#queued.length === 1)
+      this.#sendSoon();
+  }
+  get #isRefused() {
+    return this.clock.now() < this.#refusedAt + REFUSED_MS;
+  }
+  #enter(state) {
+    if (this.#state.kind === "blocked")
+      this.#state.timer.cancel();
+    this.#state = state;
+  }
+  #sendSoon() {
+    if (this.#state.kind === "collecting")
+      return;
+    if (this.clock.now() < this.#batchEndedAt + AFTER_BATCH_MS) {
+      this.#enter(COLLECTING);
+      afterTurn(() => this.#sendIfFree());
+    } else {
+      this.#sendIfFree();
+    }
+  }
+  #sendIfFree() {
+    this.#enter(EMPTY);
+    if (this.#queued.length === 0)
+      return;
+    const now = this.clock.now();
+    this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
+    const blocking = this.#flights.at(-MAX_IN_FLIGHT);
+    if (blocking !== undefined) {
+      const timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+      this.#enter({ kind: "blocked", timer });
+      return;
+    }
+    const calls = this.#queued.filter((call) => call.confirmWanted());
+    this.#queued = [];
+    if (this.#isRefused)
+      for (const call of calls)
+        call.sendAlone();
+    else
+      for (const batch of batchesOf(calls))
+        this.#send(batch, now);
+  }
+  #send(calls, now) {
+    const first = calls[0];
+    const mayWait = first.options.acquisition?.mayWait === true;
+    const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
+    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
+    this.#flights.push(flight);
+    const onEnd = () => {
+      if (calls.length > 1)
+        this.#batchEndedAt = this.clock.now();
+      this.#flights = this.#flights.filter((each) => each !== flight);
+      this.#sendSoon();
+    };
+    if (isAlone)
+      return void first.sendAlone().then(onEnd);
+    const { clock, method, shutdown } = this;
+    const onRefused = () => {
+      this.#refusedAt = clock.now();
+    };
+    new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
+  }
+}
+function batchesOf(calls) {
+  const batches = [];
+  const newest = new Map;
+  for (const call of calls) {
+    const { request, authorization } = call.options;
+    const bytes = request.length + CALL_OVERHEAD_BYTES;
+    let batch = newest.get(authorization);
+    if (!batch || batch.calls.length === MAX_BATCH_CALLS || batch.bytes + bytes > MAX_BATCH_BYTES) {
+      batch = { calls: [], bytes: 0 };
+      newest.set(authorization, batch);
+      batches.push(batch.calls);
+    }
+    batch.calls.push(call);
+    batch.bytes += bytes;
+  }
+  return batches;
+}
+
+// src/client/transport/sharing/shared-requests.ts
+class SharedRequests {
+  clock;
+  shutdown;
+  #queues = new Map;
+  constructor(clock, shutdown) {
+    this.clock = clock;
+    this.shutdown = shutdown;
+  }
+  call(carrier, options) {
+    const call = new SharedAttempt(options);
+    this.#queueOf(carrier, options.connection.url).add(call);
+    return call.response();
+  }
+  #queueOf(carrier, url) {
+    const byUrl = this.#queues.get(carrier) ?? new Map;
+    let queue = byUrl.get(url);
+    if (queue === undefined) {
+      queue = new CallQueue(this.clock, carrier, this.shutdown);
+      this.#queues.set(carrier, byUrl.set(url, queue));
+    }
+    return queue;
+  }
+}
+
+// src/client/transport/calls.ts
+var MAX_WRITE_ATTEMPT_MS = 15000;
+var MAX_VALID_TIMES = 3;
+var LIMITED = new Set([
+  HedgerowService.method.put,
+  HedgerowService.method.transact,
+  HedgerowService.method.delete,
+  HedgerowService.method.purge,
+  HedgerowService.method.get,
+  HedgerowService.method.keys,
+  HedgerowService.method.list,
+  HedgerowService.method.send,
+  HedgerowService.method.sendToOwner
+]);
+
+class Calls {
+  options;
+  runtime;
+  shutdown;
+  logTime;
+  shared;
+  #addresses;
+  #limiters;
+  #sender;
+  #retrier;
+  constructor(options, runtime, shutdown, addresses = new NodeAddresses(options.urls), logTime = new LogTime(webRuntime().clock), shared = new SharedRequests(runtime.clock, shutdown)) {
+    this.options = options;
+    this.runtime = runtime;
+    this.shutdown = shutdown;
+    this.logTime = logTime;
+    this.shared = shared;
+    this.#addresses = addresses;
+    const { signal } = new AbortController;
+    this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]));
+    this.#sender = new AttemptSender(options, runtime.clock, shared, shutdown);
+    this.#retrier = new Retrier(options, runtime, addresses, this.#sender);
+  }
+  get currentUrl() {
+    return this.#addresses.current;
+  }
+  with(changed) {
+    const addresses = changed.urls === undefined ? this.#addresses : undefined;
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses, this.logTime, this.shared);
+  }
+  unary(method, given, options) {
+    const request = this.#withId(method, create6(method.input, given));
+    return this.#call(method, options, (send) => send(request), !isFromHandler(request));
+  }
+  get(given, options) {
+    const request = create6(GetRequestSchema, given);
+    return this.#call(HedgerowService.method.get, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
+  }
+  async #call(method, options, make, isLimited = true) {
+    let __stack = [];
+    try {
+      const operation = __using(__stack, this.#begin(method.name, options, this.options.timeoutMs), 0);
+      const send = (request) => isWrite(method) ? this.#write(method, request, options, operation) : this.#send(method, request, options, operation);
+      const call = () => make(send);
+      const limiter = isLimited ? this.#limiters.get(method) : undefined;
+      return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async* stream(method, requests, options, defaultRetries) {
+    const operation = this.#begin(method.name, options, Infinity);
+    const replayable = Symbol.asyncIterator in requests ? null : requests;
+    const retries = replayable === null ? 0 : this.#retrier.retriesOf(operation, defaultRetries);
+    const idempotency = replayable === null ? "twice" : idempotencyOf(method, replayable[0]);
+    let url = "";
+    const open = async (opened) => {
+      url = opened;
+      const response = await this.#sender.stream(url, method, requests, options, operation);
+      const messages = response.message[Symbol.asyncIterator]();
+      return { ...response, messages, first: await messages.next() };
+    };
+    try {
+      const opened = await this.#retrier.run(operation, open, { idempotency, retries });
+      options.onHeader?.(opened.header);
+      for (let next = opened.first;!next.done; next = await opened.messages.next()) {
+        fillVersions(next.value);
+        yield next.value;
+      }
+      if (opened.trailer)
+        options.onTrailer?.(opened.trailer);
+    } catch (error) {
+      const failure = operation.ended ?? failureOf(error);
+      if (mayRepeat(failure, "none"))
+        this.#addresses.leave(url);
+      const isInterrupted = operation.ended !== null && url !== "";
+      throw isInterrupted && hasLastingEffect(method, idempotency) ? interruptedError(operation.what, failure) : failure;
+    } finally {
+      operation.abandon();
+    }
+  }
+  async #write(method, request, options, operation) {
+    if (request.validUntil !== undefined)
+      return await this.#send(method, request, options, operation);
+    for (let times = 1;; times++) {
+      const micros = this.logTime.validUntil() ?? await this.#fetchValidUntil(options, operation);
+      const validUntil = micros === null ? undefined : timestampOf(micros);
+      try {
+        const response = await this.#send(method, { ...request, validUntil }, options, operation);
+        this.logTime.update(microsOf(response.timestamp));
+        return response;
+      } catch (error) {
+        if (!HedgerowError.is(error, "expired") || times === MAX_VALID_TIMES)
+          throw error;
+        this.logTime.forget();
+      }
+    }
+  }
+  async #fetchValidUntil({ headers }, operation) {
+    const { status } = HedgerowService.method;
+    const request = create6(status.input, { askLogTime: true });
+    try {
+      const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
+      this.logTime.update(microsOf(logTime));
+    } catch (error) {
+      if (mayRepeat(failureOf(error), "none"))
+        throw error;
+    }
+    return this.logTime.validUntil();
+  }
+  async #send(method, request, options, operation) {
+    const idempotency = idempotencyOf(method, request);
+    const call = async (url, timeoutMs) => {
+      const response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
+      if (response.header.get("connection") === "close")
+        this.#addresses.leave(url);
+      checkAcknowledgement(response.message);
+      fillVersions(response.message);
+      return response;
+    };
+    const retries = this.#retrier.retriesOf(operation);
+    const hasEffect = hasLastingEffect(method, idempotency);
+    const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
+    const rules = { idempotency, retries, request, hasEffect, maxAttemptMs };
+    const response = await this.#retrier.run(operation, call, rules);
+    options.onHeader?.(response.header);
+    if (response.trailer)
+      options.onTrailer?.(response.trailer);
+    return response.message;
+  }
+  #begin(what, options, defaultMs) {
+    const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
+    const { signal } = options;
+    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs, this.shutdown);
+  }
+  #withId(method, request) {
+    return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
+  }
+}
+function isFromHandler(request) {
+  return isMessage3(request, SendToOwnerRequestSchema) && Boolean(request.callers);
+}
 
 // src/client/transport/resumed-stream.ts
 var REOPEN_PAUSE_MS = 50;
@@ -5289,9 +5152,9 @@ async function* reopenedWhenRefused(clock, open) {
 }
 
 // src/client/transport/watch-log.ts
-import { create as create5 } from "@bufbuild/protobuf";
+import { create as create7 } from "@bufbuild/protobuf";
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { key, fromId } = create5(WatchLogRequestSchema, given);
+  const { key, fromId } = create7(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const readNewest = async () => {
     const { signal, headers } = options;
@@ -5363,9 +5226,9 @@ function compare(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-import { create as create6 } from "@bufbuild/protobuf";
+import { create as create8 } from "@bufbuild/protobuf";
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = create6(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = create8(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -5614,6 +5477,76 @@ async function onlyOne(messages) {
   for await (const message of messages)
     return message;
   throw new HedgerowError("outcome_unknown", "the stream ended without a reply: check whether the call took effect");
+}
+
+// src/client/cluster/client-messages.ts
+var utf8 = new TextEncoder;
+
+class ClientMessages {
+  options;
+  constructor(options) {
+    this.options = options;
+  }
+  async send(data, options) {
+    return (await this.options.client.send({ data: bytesOf2(data) }, callOf(options))).data;
+  }
+  async sendToOwner(key, data, options) {
+    const request = { key, data: bytesOf2(data), callers: this.options.callers() };
+    return (await this.options.client.sendToOwner(request, callOf(options))).data;
+  }
+  async broadcast(data, options = {}) {
+    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.options.timeoutMs } = options;
+    const replies = [];
+    if (onlySendTo?.length === 0)
+      return replies;
+    const request = { data: bytesOf2(data), skipSelf, onlySendTo: [...onlySendTo ?? []] };
+    const call = callOf({ signal, timeoutMs });
+    try {
+      for await (const reply of this.options.client.broadcast(request, call))
+        replies.push(replyFromWire(reply));
+    } catch (error) {
+      throw replies.length > 0 ? interruptedError("broadcast", HedgerowError.from(error)) : error;
+    }
+    return replies;
+  }
+}
+function bytesOf2(data) {
+  return typeof data === "string" ? utf8.encode(data) : data;
+}
+
+// src/client/cluster/client-schedule-admin.ts
+class ClientScheduleAdmin {
+  client;
+  declared;
+  constructor(client, declared) {
+    this.client = client;
+    this.declared = declared;
+  }
+  async list(options) {
+    await this.declared();
+    return (await this.client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
+  }
+  async runs(name, options) {
+    await this.declared();
+    return (await this.client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
+  }
+  async runNow(name, options) {
+    await this.declared();
+    const { run } = await this.client.runSchedule({ name }, callOf(options));
+    if (run !== undefined)
+      return runFromWire(run);
+    throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
+  }
+  async changePause(method, name, options) {
+    await this.declared();
+    const { schedule } = await this.client[method]({ name }, callOf(options));
+    if (schedule !== undefined)
+      return scheduleFromWire(schedule);
+    throw new HedgerowError("outcome_unknown", "the response has no schedule: check the address");
+  }
+  async delete(name, options) {
+    await this.client.deleteSchedule({ name }, callOf(options));
+  }
 }
 
 // src/api/checks/schedules.ts
@@ -5945,7 +5878,9 @@ class ScheduleLoop {
     const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
     try {
       const claim = await ClientClaim.confirm({ clock, what, onUnreleased: () => {}, onBlocked }, {
-        ...{ id: token, lease, sentAt },
+        id: token,
+        lease,
+        sentAt,
         renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
         release: async () => {}
       });
@@ -5991,7 +5926,11 @@ class ClientSchedules {
     };
     const loop = new ScheduleLoop({
       ...this.options,
-      ...{ rules, cron: text, timeZone, signal: end.signal, onRetry },
+      rules,
+      cron: text,
+      timeZone,
+      signal: end.signal,
+      onRetry,
       runJob({ run, held }) {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
@@ -6039,6 +5978,293 @@ function isZone(timeZone) {
 function runtimeZone() {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
   return timeZone === undefined || timeZone === "Etc/Unknown" ? "UTC" : timeZone;
+}
+
+// src/concurrency/callback-queue.ts
+class CallbackQueue {
+  #last = null;
+  run(call) {
+    const ended = (this.#last?.then(call) ?? call()).then(() => {
+      if (this.#last === ended)
+        this.#last = null;
+    });
+    this.#last = ended;
+    return ended;
+  }
+}
+
+// src/portable/mirror-callbacks.ts
+class MirrorCallbacks {
+  options;
+  logError;
+  closed;
+  #waiting = new Map;
+  #isNotifying = false;
+  #reports = new CallbackQueue;
+  constructor(options, logError, closed) {
+    this.options = options;
+    this.logError = logError;
+    this.closed = closed;
+  }
+  notify(changes) {
+    if (this.options.onChange === undefined)
+      return;
+    for (const change of changes) {
+      const { key, previous } = this.#waiting.get(change.key) ?? change;
+      if (previous === undefined && change.entry === undefined)
+        this.#waiting.delete(key);
+      else
+        this.#waiting.set(key, { key, entry: change.entry, previous });
+    }
+    if (!this.#isNotifying)
+      this.#notifyWaiting();
+  }
+  report(error) {
+    if (error.code !== "stopped")
+      this.logError(error);
+    return this.#reports.run(async () => {
+      try {
+        await this.options.onError?.(error);
+      } catch (thrown) {
+        this.logError(callbackError("onError", thrown));
+      }
+    });
+  }
+  async #notifyWaiting() {
+    this.#isNotifying = true;
+    while (this.#waiting.size > 0 && !this.closed.aborted) {
+      const changes = [...this.#waiting.values()];
+      this.#waiting.clear();
+      try {
+        await this.options.onChange?.(changes);
+      } catch (error) {
+        await this.report(callbackError("onChange", error));
+      }
+    }
+    this.#isNotifying = false;
+  }
+}
+function callbackError(name, cause) {
+  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${messageOf(cause)}`, {
+    cause
+  });
+}
+
+// src/portable/mirror.ts
+var MAX_LAG_MS = 5000;
+var SYNC_TIMEOUT_MS = 30000;
+var PAUSE_MS5 = { first: 100, longest: 5000 };
+async function openMirror(source, options = {}) {
+  const { background, timeoutMs, signal } = options;
+  if (background)
+    refuseWait("mirror", { timeoutMs, signal });
+  const mirror = new WatchMirror(source, options);
+  return background ? mirror.openInBackground() : await mirror.open();
+}
+function logMirrorError(logger, prefix, error) {
+  const { stack } = thrownFields(error.code === "handler_failed" ? error.cause : null);
+  logger.warn("a mirror has failed", { prefix, ...errorFields(error), ...stack && { stack } });
+}
+
+class WatchMirror {
+  source;
+  options;
+  #entries = new Map;
+  #pending = new Map;
+  #isSnapshot = true;
+  #cursor;
+  #freshUntil = Infinity;
+  #lagTimer = null;
+  #error = null;
+  #failures = new Set;
+  #opening = null;
+  #closed = new AbortController;
+  #callbacks;
+  #following = Promise.resolve();
+  constructor(source, options) {
+    this.source = source;
+    this.options = options;
+    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
+  }
+  async open() {
+    let __stack = [];
+    try {
+      const { clock } = this.source.runtime;
+      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
+      this.#opening = promiseWithResolvers();
+      this.#following = this.#follow();
+      try {
+        await operation.race(this.#opening.promise);
+        return this;
+      } catch (error) {
+        const cause = this.#error;
+        await this.close();
+        if (cause === null || !HedgerowError.is(error, "timeout"))
+          throw error;
+        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  openInBackground() {
+    this.#error = new HedgerowError("unavailable", "mirror: no copy has arrived yet: wait until it is synced");
+    this.#following = this.#follow();
+    return this;
+  }
+  get synced() {
+    return !this.#closed.signal.aborted && this.error === null;
+  }
+  get error() {
+    if (this.#error !== null || this.#freshUntil === Infinity)
+      return this.#error;
+    return this.source.runtime.clock.now() < this.#freshUntil ? null : lagError();
+  }
+  close() {
+    this.#closed.abort();
+    this.#setFreshUntil(Infinity);
+    this.#error = null;
+    return this.#following;
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  get size() {
+    return this.#entries.size;
+  }
+  get(key) {
+    return this.#entries.get(key);
+  }
+  has(key) {
+    return this.#entries.has(key);
+  }
+  keys() {
+    return this.#entries.keys();
+  }
+  values() {
+    return this.#entries.values();
+  }
+  entries() {
+    return this.#entries.entries();
+  }
+  [Symbol.iterator]() {
+    return this.#entries.entries();
+  }
+  forEach(visit, self) {
+    for (const [key, entry] of this.#entries)
+      visit.call(self, entry, key, this);
+  }
+  async #follow() {
+    const { clock, random } = this.source.runtime;
+    const { signal } = this.#closed;
+    const onOutage = (error) => this.#fail(error);
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
+          if (signal.aborted)
+            return;
+          this.#receive(batch);
+          if (batch.synced)
+            failures = 0;
+        }
+      } catch (error) {
+        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
+          return;
+      }
+      const pauseMs = backoffMs(random, failures, PAUSE_MS5.first, PAUSE_MS5.longest);
+      const ended = anySignal(signal, this.source.shutdown);
+      await sleep(clock, pauseMs, ended.signal).catch(() => {});
+      ended.leave();
+    }
+  }
+  #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
+    for (const entry of entries) {
+      if (entry.deleted && !this.#entries.has(entry.key))
+        this.#pending.delete(entry.key);
+      else
+        this.#pending.set(entry.key, entry);
+    }
+    this.#cursor = cursor;
+    if (error !== undefined)
+      this.#fail(error);
+    const now = this.source.runtime.clock.now();
+    if (!synced) {
+      if (this.#error === null && this.#opening === null && now + MAX_LAG_MS < this.#freshUntil)
+        this.#setFreshUntil(now + MAX_LAG_MS);
+      return;
+    }
+    const changes = this.#applyPending();
+    if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
+      this.#error = null;
+      this.#failures.clear();
+      this.#setFreshUntil(freshUntil);
+    }
+    if (this.#opening !== null)
+      this.#opening.resolve();
+    else
+      this.#callbacks.notify(changes);
+    this.#opening = null;
+  }
+  #setFreshUntil(time) {
+    const { clock } = this.source.runtime;
+    this.#freshUntil = time;
+    this.#lagTimer?.cancel();
+    if (time === Infinity)
+      return;
+    this.#lagTimer = clock.schedule(Math.max(0, time - clock.now()), () => this.#fail(lagError()));
+  }
+  #applyPending() {
+    const changes = [];
+    const apply = (key, entry) => {
+      const previous = this.#entries.get(key);
+      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
+        return;
+      if (entry === undefined)
+        this.#entries.delete(key);
+      else
+        this.#entries.set(key, entry);
+      changes.push({ key, entry, previous });
+    };
+    if (this.#isSnapshot) {
+      for (const key of this.#entries.keys())
+        if (!this.#pending.has(key))
+          apply(key, undefined);
+    }
+    for (const [key, entry] of this.#pending)
+      apply(key, entry.deleted ? undefined : entry);
+    this.#pending.clear();
+    this.#isSnapshot = false;
+    return changes;
+  }
+  #recover(error) {
+    this.#fail(error);
+    if (error.code === "expired") {
+      this.#cursor = undefined;
+      this.#pending.clear();
+      this.#isSnapshot = true;
+      return true;
+    }
+    this.#opening?.reject(error);
+    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown.aborted;
+  }
+  #fail(error) {
+    this.#setFreshUntil(Infinity);
+    this.#error = error;
+    if (this.#failures.has(error.code))
+      return;
+    this.#failures.add(error.code);
+    if (this.#opening === null)
+      this.#callbacks.report(error);
+    else if (error.code === "overloaded")
+      this.source.logError(error);
+  }
+}
+function lagError() {
+  const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1000} s old`;
+  const fix = "check the node, the network and this process's event loop, or write less to the prefix";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }
 
 // src/client/cluster/stream-freshness.ts
@@ -6090,8 +6316,21 @@ class ClientWatches {
     for await (const response of this.#responsesOf(open, signal))
       yield batchFromWire(response);
   }
-  async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
-    const { clock, shutdown, reportingClient } = this.options;
+  mirror(prefix, options) {
+    const { runtime, logger, shutdown } = this.options;
+    if (options?.background && prefix !== "")
+      checkKey(prefix);
+    const source = {
+      runtime,
+      watch: (cursor, signal, onOutage) => this.#watchForMirror({ prefix, cursor, signal }, onOutage),
+      logError: (error) => logMirrorError(logger, prefix, error),
+      shutdown
+    };
+    return openMirror(source, options);
+  }
+  async* #watchForMirror({ prefix, cursor = "", signal }, onOutage) {
+    const { runtime, shutdown, reportingClient } = this.options;
+    const { clock } = runtime;
     const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
     const freshness = new StreamFreshness(clock);
     const hasJumped = jumpDetector(clock);
@@ -6123,7 +6362,7 @@ class ClientWatches {
         if (hasResponse || !isBusy)
           throw withFix(error);
       }
-      await sleep(this.options.clock, BUSY_PAUSE_MS, signal).catch(() => {});
+      await sleep(this.options.runtime.clock, BUSY_PAUSE_MS, signal).catch(() => {});
     }
   }
   #callOf(signal) {
@@ -6143,266 +6382,268 @@ function mirrorOutageError(cause) {
   return new HedgerowError("unavailable", message, { cause });
 }
 
-// src/client/cluster/remote-cluster.ts
+// src/client/cluster/remote-parts.ts
 var GRACE_MS = 250;
+function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...options }, platform, { shutdown, isClosing, attached }) {
+  const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
+  const runtime = leaseRuntime();
+  const { clock, random } = runtime;
+  const warner = new RateLimitedWarner(clock, logger);
+  const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
+  const { urls, timeoutMs } = checked;
+  if (urls.some(hasCredentials))
+    logger.warn("an address has a user or password, which no node reads: give the option token");
+  const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
+  const send = withAttachmentHeader(http?.send ?? checked.http, attached);
+  const calls = new Calls({ ...checked, http: send }, runtime, shutdown);
+  const checker = new RequestChecker(null);
+  const client = clientOf(calls, clock, checker);
+  const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
+  const holding = clientWith({ graceMs: 0 });
+  const { worker, processZone } = platform;
+  const claims = new ClientClaims({
+    runtime,
+    logger,
+    warner,
+    timeoutMs,
+    holding,
+    trying: client,
+    acquiring: clientWith({ retries: urls.length - 1 }),
+    lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
+    newOwner: () => `${worker.replace(/\s/g, "") || "client"}/${random.id()}`,
+    label: worker,
+    onRetry(error) {
+      if (error.code === "stopped")
+        return;
+      const fields = errorFields(withFix(error));
+      warner.warn("claim", "a wait for a lock or permit failed: trying again", fields);
+    }
+  });
+  const ephemeralLock = new EphemeralLock({
+    runtime,
+    logger,
+    shutdown,
+    self: "client",
+    acquire: async (name) => (await claims.lock(name).acquire({ timeoutMs })).withoutWork(),
+    isStopping: isClosing,
+    onLost: onEphemeralLost
+  });
+  const keys = new ClientKeys({
+    client,
+    ephemeralFence: (what, call) => ephemeralLock.held(what, call),
+    onFenced(fence) {
+      claims.invalidate(fence);
+      attached()?.invalidate(fence);
+    }
+  });
+  const schedules = new ClientSchedules({
+    clock,
+    random,
+    client,
+    holding,
+    logger,
+    warner,
+    worker,
+    processZone
+  });
+  return {
+    runtime,
+    logger,
+    timeoutMs,
+    http,
+    calls,
+    client,
+    keys,
+    watches: new ClientWatches({
+      runtime,
+      logger,
+      shutdown,
+      reportingClient: (onRetry) => clientWith({ onRetry })
+    }),
+    messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
+    claims,
+    tasks: new LockedTasks({
+      runtime,
+      logger,
+      onFailure: () => attached()?.countTaskFailure("lock")
+    }),
+    schedules,
+    scheduleAdmin: new ClientScheduleAdmin(client, () => schedules.declared())
+  };
+}
+function withAttachmentHeader(send, attached) {
+  return (request, isStreamed) => {
+    const id = attached()?.attachmentId;
+    if (id)
+      request.header.set("hedgerow-attachment", id);
+    return send(request, isStreamed);
+  };
+}
+
+// src/client/cluster/remote-cluster.ts
 var DRAIN_MS = 2000;
-var utf8 = new TextEncoder;
 
 class RemoteCluster {
   attached = null;
   parts;
-  #runtime = leaseRuntime();
-  #logger;
-  #timeoutMs;
-  #http;
-  #client;
-  #keys;
-  #watches;
   #updater;
-  #claims;
-  #tasks;
-  #schedules;
   #inFlight = new CallGate;
   #shutdown = new AbortController;
-  #closing = null;
-  #takesCalls = true;
-  constructor({ tls, logger: givenLogger, onEphemeralLost, closeOnSignal, ...options }, platform) {
-    const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
-    const runtime = this.#runtime;
-    const { clock } = runtime;
+  #state = "open";
+  #closed = null;
+  constructor({ closeOnSignal, ...options }, platform) {
     const shutdown = this.#shutdown.signal;
-    const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
-    this.#logger = logger;
-    this.#timeoutMs = checked.timeoutMs;
-    this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
-    const calls = new Calls({ ...checked, http: this.#withAttachment(this.#http?.send ?? checked.http) }, runtime, shutdown);
-    const checker = new RequestChecker(null);
-    const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
-    const client = clientOf(calls, clock, checker);
-    const holding = clientWith({ graceMs: 0 });
-    const warner = new RateLimitedWarner(clock, logger);
-    this.#client = client;
-    this.parts = { runtime, logger, calls, client };
-    this.#claims = new ClientClaims({
-      ...{ runtime, logger, warner, holding, trying: client, timeoutMs: checked.timeoutMs },
-      acquiring: clientWith({ retries: checked.urls.length - 1 }),
-      lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
-      newOwner: () => `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
-      label: platform.worker,
-      onRetry(error) {
-        if (error.code === "stopped")
-          return;
-        warner.warn("claim", "a wait for a lock or permit failed: trying again", errorFields(withFix(error)));
-      }
+    this.parts = createRemoteParts(options, platform, {
+      shutdown,
+      isClosing: () => this.#state !== "open",
+      attached: () => this.attached
     });
-    const ephemeralLock = new EphemeralLock({
-      ...{ runtime, logger, shutdown, self: "client", onLost: onEphemeralLost },
-      acquire: async (name) => (await this.#claims.lock(name).acquire({ timeoutMs: checked.timeoutMs })).withoutWork(),
-      isStopping: () => this.#closing !== null
-    });
-    this.#keys = new ClientKeys({
-      client,
-      ephemeralFence: (what, call) => ephemeralLock.held(what, call),
-      onFenced: (fence) => {
-        this.#claims.invalidate(fence);
-        this.attached?.invalidate(fence);
-      }
-    });
-    this.#watches = new ClientWatches({
-      ...{ clock, logger, shutdown },
-      reportingClient: (onRetry) => clientWith({ onRetry })
-    });
-    this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs: checked.timeoutMs });
-    this.#tasks = new LockedTasks({
-      ...{ runtime, logger },
-      onFailure: () => this.attached?.countTaskFailure("lock")
-    });
-    this.#schedules = new ClientSchedules({
-      clock,
-      random: runtime.random,
-      client,
-      holding,
-      logger,
-      warner,
-      worker: platform.worker,
-      processZone: platform.processZone
-    });
+    const { runtime, timeoutMs, schedules } = this.parts;
+    this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs });
     if (closeOnSignal === true)
-      closeAtSignals({ close: this.close, graceMs: () => this.#schedules.graceMs }, shutdown);
+      closeAtSignals({ close: this.close, graceMs: () => schedules.graceMs }, shutdown);
   }
   put = (key, value, options) => this.call(() => {
     checkArguments("put", { key, value }, options, OPTIONS_OF.put);
-    return this.#keys.put(key, value, options);
+    return this.parts.keys.put(key, value, options);
   });
   update = (key, change, options) => this.#updater.update(key, change, options);
   delete = this.#removal("delete");
   purge = this.#removal("purge");
   transaction = (transaction, options) => this.call(() => {
     checkTransaction(transaction, options);
-    return this.#keys.transact(transaction, options);
+    return this.parts.keys.transact(transaction, options);
   });
   get = (key, options) => this.call(() => {
     checkArguments("get", { key }, options, OPTIONS_OF.get);
-    return this.#keys.get(key, options);
+    return this.parts.keys.get(key, options);
   });
   getEntry = (key, options) => this.call(async () => {
     checkArguments("getEntry", { key }, options, OPTIONS_OF.call);
-    return (await this.#keys.get(key, options))[0];
+    return (await this.parts.keys.get(key, options))[0];
   });
   scan = (prefix, options) => scan(this, prefix, options);
   scanKeys = (prefix, options) => scanKeys(this, prefix, options);
   history = (key, options) => scanHistory(this, key, options);
   getPage = (key, options) => this.call(() => {
     checkArguments("getPage", { key }, options, OPTIONS_OF.getPage);
-    return this.#keys.getPage(key, options);
+    return this.parts.keys.getPage(key, options);
   });
   keys = (options) => this.call(() => {
     checkArguments("keys", {}, options, OPTIONS_OF.keys);
-    return this.#keys.keys(options);
+    return this.parts.keys.keys(options);
   });
   list = (options) => this.call(() => {
     checkArguments("list", {}, options, OPTIONS_OF.keys);
-    return this.#keys.list(options);
+    return this.parts.keys.list(options);
   });
   watch = (target, options) => {
     checkWatch(target, options);
-    return typeof target === "string" ? this.#watches.watch(target, options) : this.#watches.watchPrefix(target);
+    return typeof target === "string" ? this.parts.watches.watch(target, options) : this.parts.watches.watchPrefix(target);
   };
   mirror = (prefix, options) => this.call(() => {
     checkArguments("mirror", { prefix }, options, OPTIONS_OF.mirror);
-    if (options?.background && prefix !== "")
-      checkKey(prefix);
-    const source = {
-      runtime: this.#runtime,
-      watch: (cursor, signal, onOutage) => this.#watches.watchForMirror({ prefix, cursor, signal }, onOutage),
-      logError: (error) => logMirrorError(this.#logger, prefix, error),
-      shutdown: this.#shutdown.signal
-    };
-    return openMirror(source, options);
+    return this.parts.watches.mirror(prefix, options);
   });
-  send = (data, options) => this.call(async () => {
+  send = (data, options) => this.call(() => {
     checkArguments("send", { data }, options, OPTIONS_OF.call);
-    return (await this.#client.send({ data: bytesOf2(data) }, callOf(options))).data;
+    return this.parts.messages.send(data, options);
   });
-  sendToOwner = (key, data, options) => this.call(async () => {
+  sendToOwner = (key, data, options) => this.call(() => {
     checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
-    const request = { key, data: bytesOf2(data), callers: this.attached?.callers };
-    return (await this.#client.sendToOwner(request, callOf(options))).data;
+    return this.parts.messages.sendToOwner(key, data, options);
   });
-  broadcast = (data, options) => this.call(async () => {
+  broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
-    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
-    const replies = [];
-    if (onlySendTo?.length === 0)
-      return replies;
-    const request = { data: bytesOf2(data), skipSelf, onlySendTo: [...onlySendTo ?? []] };
-    for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
-      replies.push(replyFromWire(reply));
-    return replies;
+    return this.parts.messages.broadcast(data, options);
   });
   listMembers = (options) => this.call(async () => {
     checkArguments("listMembers", {}, options, OPTIONS_OF.call);
-    return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
+    return (await this.parts.client.status({}, callOf(options))).members.map(memberFromWire);
   });
   lock = (name, options) => {
     checkArguments("lock", { name }, options, OPTIONS_OF.lock);
-    return this.#claims.lock(name, options);
+    return this.parts.claims.lock(name, options);
   };
   semaphore = (name, limit) => {
     checkArguments("semaphore", { name, limit });
-    return this.#claims.semaphore(name, limit);
+    return this.parts.claims.semaphore(name, limit);
   };
   withLock = async (name, work, options) => {
     checkArguments("withLock", { name, work }, options, OPTIONS_OF.withLock);
     const { timeoutMs, signal, ...terms } = options ?? {};
-    return await withClaim(this.#claims.lock(name, terms).acquire({ timeoutMs, signal }), work);
+    return await withClaim(this.parts.claims.lock(name, terms).acquire({ timeoutMs, signal }), work);
   };
   whileLocked = (name, task, options) => {
     this.checkOpen();
     checkArguments("whileLocked", { name, task }, options, OPTIONS_OF.lock);
-    return this.#tasks.add(this.#claims.lock(name, options), task);
+    return this.parts.tasks.add(this.parts.claims.lock(name, options), task);
   };
   schedule = (name, cron, job, options) => {
     this.checkOpen();
     checkArguments("schedule", { name, cron, job }, options, OPTIONS_OF.schedule);
-    return this.#schedules.add(name, cron, job, options);
+    return this.parts.schedules.add(name, cron, job, options);
   };
-  schedules = (options) => this.call(async () => {
+  schedules = (options) => this.call(() => {
     checkArguments("schedules", {}, options, OPTIONS_OF.call);
-    await this.#schedules.declared();
-    return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
+    return this.parts.scheduleAdmin.list(options);
   });
-  runs = (name, options) => this.call(async () => {
+  runs = (name, options) => this.call(() => {
     checkArguments("runs", { name }, options, OPTIONS_OF.call);
-    await this.#schedules.declared();
-    return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
+    return this.parts.scheduleAdmin.runs(name, options);
   });
-  runSchedule = (name, options) => this.call(async () => {
+  runSchedule = (name, options) => this.call(() => {
     checkArguments("runSchedule", { name }, options, OPTIONS_OF.call);
-    await this.#schedules.declared();
-    const { run } = await this.#client.runSchedule({ name }, callOf(options));
-    if (run !== undefined)
-      return runFromWire(run);
-    throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
+    return this.parts.scheduleAdmin.runNow(name, options);
   });
-  pauseSchedule = (name, options) => this.#changePause("pauseSchedule", name, options);
-  resumeSchedule = (name, options) => this.#changePause("resumeSchedule", name, options);
-  #changePause(method, name, options) {
-    return this.call(async () => {
-      checkArguments(method, { name }, options, OPTIONS_OF.call);
-      await this.#schedules.declared();
-      const { schedule } = await this.#client[method]({ name }, callOf(options));
-      if (schedule !== undefined)
-        return scheduleFromWire(schedule);
-      throw new HedgerowError("outcome_unknown", "the response has no schedule: check the address");
-    });
-  }
-  deleteSchedule = (name, options) => this.call(async () => {
+  pauseSchedule = (name, options) => this.call(() => {
+    checkArguments("pauseSchedule", { name }, options, OPTIONS_OF.call);
+    return this.parts.scheduleAdmin.changePause("pauseSchedule", name, options);
+  });
+  resumeSchedule = (name, options) => this.call(() => {
+    checkArguments("resumeSchedule", { name }, options, OPTIONS_OF.call);
+    return this.parts.scheduleAdmin.changePause("resumeSchedule", name, options);
+  });
+  deleteSchedule = (name, options) => this.call(() => {
     checkArguments("deleteSchedule", { name }, options, OPTIONS_OF.call);
-    await this.#client.deleteSchedule({ name }, callOf(options));
+    return this.parts.scheduleAdmin.delete(name, options);
   });
   close = () => {
-    this.#closing ??= this.#close();
-    return this.#closing;
+    this.#closed ??= this.#close();
+    return this.#closed;
   };
   [Symbol.asyncDispose]() {
     return this.close();
   }
   async #close() {
+    const { runtime, tasks, schedules, claims, http } = this.parts;
     const reason = closedError();
+    this.#state = "closing";
     if (this.attached !== null)
       await this.attached.close();
-    this.#tasks.stop();
-    await this.#schedules.stop(reason);
-    await this.#claims.endWork(reason);
-    this.#takesCalls = false;
-    await this.#claims.releaseAll(reason);
-    await this.#inFlight.drained(this.#runtime.clock, DRAIN_MS);
+    tasks.stop();
+    await schedules.stop(reason);
+    await claims.endWork(reason);
+    this.#state = "closed";
+    await claims.releaseAll(reason);
+    await this.#inFlight.drained(runtime.clock, DRAIN_MS);
     this.#shutdown.abort(reason);
-    this.#http?.close();
-  }
-  #withAttachment(send) {
-    return (request, isStreamed) => {
-      const id = this.attached?.attachmentId;
-      if (id)
-        request.header.set("hedgerow-attachment", id);
-      return send(request, isStreamed);
-    };
+    http?.close();
   }
   #removal(method) {
     const remove = (target, options) => this.call(() => {
       checkRemoval(method, target, options);
-      return typeof target === "string" ? this.#keys.remove(method, target, options) : this.#keys.removePrefix(method, target.prefix, options);
+      return typeof target === "string" ? this.parts.keys.remove(method, target, options) : this.parts.keys.removePrefix(method, target.prefix, options);
     });
     return remove;
   }
   checkOpen() {
-    if (this.#closing !== null)
+    if (this.#state !== "open")
       throw closedError();
   }
   async call(call) {
-    if (!this.#takesCalls)
-      throw closedError();
+    if (this.#state === "closed")
+      return await rejectAfterTurn(this.parts.runtime.clock, closedError());
     const leave = this.#inFlight.enter();
     try {
       return await call();
@@ -6412,9 +6653,6 @@ class RemoteCluster {
       leave();
     }
   }
-}
-function bytesOf2(data) {
-  return typeof data === "string" ? utf8.encode(data) : data;
 }
 function closedError() {
   return new HedgerowError("stopped", "the client is closed");
@@ -6626,6 +6864,107 @@ class OwnedObservers {
     const shards = new Set(changed.map(({ shard }) => shard));
     return { has: (key) => shards.has(this.shardOf(key)) };
   }
+}
+
+// src/client/attach/retry-pause.ts
+var PAUSE_MS6 = { first: 50, longest: 1000 };
+var REFUSAL_PAUSE_MS = { first: 1000, longest: 1e4 };
+function retryPause(runtime, failures, signal, { first, longest } = PAUSE_MS6) {
+  const ms = backoffMs(runtime.random, failures, first, longest);
+  return sleep(runtime.clock, ms, signal).catch(() => {});
+}
+
+// src/client/attach/attach-loop.ts
+var WAIT_MS = 60000;
+var ATTACH_MS = 5000;
+
+class AttachLoop {
+  options;
+  #program = "awaiting";
+  #opened = promiseWithResolvers();
+  #lastFailure = null;
+  constructor(options) {
+    this.options = options;
+  }
+  get isProgramRunning() {
+    return this.#program === "running";
+  }
+  async start(wait) {
+    let __stack = [];
+    try {
+      const { runtime, closing } = this.options;
+      const waiting = __using(__stack, new Operation(runtime.clock, "attach", wait, WAIT_MS, closing), 0);
+      this.#stayAttached();
+      try {
+        await waiting.race(this.#opened.promise);
+      } catch (error) {
+        throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  startInBackground() {
+    this.#program = "running";
+    this.#stayAttached();
+  }
+  onStreamOpened() {
+    this.#program = "running";
+    this.#opened.resolve();
+  }
+  onUnsupported(problem, error) {
+    if (this.isProgramRunning)
+      this.options.logger.error(problem, errorFields(error));
+    else
+      this.#opened.reject(error);
+  }
+  onFailure(method, thrown) {
+    const { closing, logger, outages } = this.options;
+    const error = withOlderReleaseFix(HedgerowError.from(thrown));
+    this.#lastFailure = error;
+    if (closing.aborted)
+      logger.debug("a call has failed while closing", { method, ...errorFields(error) });
+    else if (this.isProgramRunning || isTemporary2(error))
+      outages.failed(method, error);
+    else
+      this.#opened.reject(error);
+  }
+  async #stayAttached() {
+    const { runtime, calls, process: process2, closing: signal, outages, serve } = this.options;
+    for (let failures = 0;!signal.aborted; failures++) {
+      const began = runtime.clock.now();
+      let isRefused = false;
+      try {
+        const node = await calls.attach({ process: process2 }, { timeoutMs: ATTACH_MS, signal });
+        if (!signal.aborted)
+          await serve(node);
+        if (runtime.clock.now() - began > ATTACH_MS)
+          failures = 0;
+      } catch (error) {
+        isRefused = !isTemporary2(HedgerowError.from(error));
+        this.onFailure("attach", error);
+      }
+      outages.awaitStream();
+      await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
+    }
+  }
+  #noNodeError(waitMs) {
+    const cause = this.#lastFailure ?? undefined;
+    const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
+    const fix = "start one with --attach, or correct the address";
+    return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
+  }
+}
+function isTemporary2(error) {
+  return mayRepeat(error, "none") || error.code === "claim_lost";
+}
+function withOlderReleaseFix(error) {
+  if (!(error.cause instanceof UnknownMethod))
+    return error;
+  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
+  return new HedgerowError("not_supported", message, { cause: error });
 }
 
 // src/client/attach/grant-table.ts
@@ -6890,14 +7229,6 @@ class AttachmentRenewer {
   }
 }
 
-// src/client/attach/retry-pause.ts
-var PAUSE_MS6 = { first: 50, longest: 1000 };
-var REFUSAL_PAUSE_MS = { first: 1000, longest: 1e4 };
-function retryPause(runtime, failures, signal, { first, longest } = PAUSE_MS6) {
-  const ms = backoffMs(runtime.random, failures, first, longest);
-  return sleep(runtime.clock, ms, signal).catch(() => {});
-}
-
 // src/client/attach/result-sender.ts
 var MAX_IN_FLIGHT2 = 2;
 var MAX_RESULTS = 256;
@@ -6988,15 +7319,23 @@ class ClientAttachment {
     const { runtime, calls, node, roles, taskFailures, onGained, onLost, onExpired, onSuccess } = options;
     const { clock } = runtime;
     const link = {
-      ...{ calls, id: node.attachment, leaseMs: leaseMsOf(node.lease), onSuccess },
+      calls,
+      id: node.attachment,
+      leaseMs: leaseMsOf(node.lease),
+      onSuccess,
       signal: this.#end.signal,
       onFailure: (method, error) => this.#fail(method, error)
     };
     const onUseChanged = () => this.renewer.renewSoon();
     const blocks = new BlockMeter(clock);
     const grants = new GrantTable({
-      ...{ clock, blocks, lockNames: node },
-      ...{ onGained, onLost, onExpired, onUseChanged }
+      clock,
+      blocks,
+      lockNames: node,
+      onGained,
+      onLost,
+      onExpired,
+      onUseChanged
     });
     const onRenewed = () => {
       if (!this.#isWatching)
@@ -7399,10 +7738,13 @@ class OfferedRoles {
     const { onSend, onBroadcast, onKey } = this.handlers;
     const offers = (role) => !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
     const [leads, owns] = [offers("leads"), offers("owns")];
+    const leaderTasks = this.#users.leads - (onSend ? 1 : 0);
     return {
-      ...{ leads, handlesSend: leads && onSend !== undefined },
-      ...{ owns, handlesKey: owns && onKey !== undefined },
-      ...leads && this.#users.leads > (onSend ? 1 : 0) && { hasLeaderTask: true },
+      leads,
+      handlesSend: leads && onSend !== undefined,
+      owns,
+      handlesKey: owns && onKey !== undefined,
+      ...leads && leaderTasks > 0 && { hasLeaderTask: true },
       handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined
     };
   }
@@ -7500,8 +7842,6 @@ class OutageLog {
 }
 
 // src/client/attach/attached-member.ts
-var WAIT_MS = 60000;
-var ATTACH_MS = 5000;
 var CLOSE_WORK_MS = 5000;
 var DRAIN_MS2 = 500;
 
@@ -7513,56 +7853,55 @@ class AttachedMember {
   #ownedObservers;
   #memberObservers;
   #outages;
+  #loop;
   #work = new CallGate;
   #utf8 = new TextEncoder;
   #closing = new AbortController;
   #closed = new AbortController;
-  #opened = promiseWithResolvers();
   #ready = promiseWithResolvers();
   #attachment = null;
   #members = [];
-  #hasStarted = false;
   #isInBackground = false;
   #loggedRoles = new Set;
   #taskFailures = noFailures();
-  #lastFailure = null;
   constructor(options) {
     this.options = options;
-    const { runtime, logger, handlers } = options;
+    const { runtime, logger, calls, handlers, process: process2 } = options;
     const shardOf = (key) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
     this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
-      ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
+      runtime,
+      logger,
+      shardOf,
+      work: this.#work,
+      shutdown: this.#closed.signal,
       held: (shard) => this.#held(shard),
       onFailure: (kind) => this.countTaskFailure(kind)
     });
     this.#ownedObservers = new OwnedObservers(logger, shardOf);
     this.#memberObservers = new MemberObservers(runtime.clock, (error) => this.#logCallback("observer", error), ({ state }) => state === "participant");
     this.#outages = new OutageLog(logger);
+    this.#loop = new AttachLoop({
+      runtime,
+      logger,
+      outages: this.#outages,
+      calls,
+      process: process2,
+      closing: this.#closing.signal,
+      serve: (node) => this.#serve(node)
+    });
   }
   async start(wait = {}) {
-    let __stack = [];
-    try {
-      const { clock } = this.options.runtime;
-      const waiting = __using(__stack, new Operation(clock, "attach", wait, WAIT_MS, this.#closing.signal), 0);
-      this.#stayAttached();
-      try {
-        await waiting.race(this.#opened.promise);
-      } catch (error) {
-        throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
-      }
-      sleep(clock, 0).then(this.#ready.resolve);
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
+    await this.#loop.start(wait);
+    this.#allowHandlersSoon();
   }
   startInBackground() {
     this.#isInBackground = true;
-    this.#hasStarted = true;
-    this.#stayAttached();
+    this.#loop.startInBackground();
+    this.#allowHandlersSoon();
+  }
+  #allowHandlersSoon() {
     sleep(this.options.runtime.clock, 0).then(this.#ready.resolve);
   }
   get node() {
@@ -7639,39 +7978,19 @@ class AttachedMember {
     await attachment?.detach(reason);
     this.#closed.abort(reason);
   }
-  async #stayAttached() {
-    const { runtime, calls, process: process2 } = this.options;
-    const { signal } = this.#closing;
-    for (let failures = 0;!signal.aborted; failures++) {
-      const began = runtime.clock.now();
-      let isRefused = false;
-      try {
-        const node = await calls.attach({ process: process2 }, { timeoutMs: ATTACH_MS, signal });
-        if (!signal.aborted)
-          await this.#serve(node);
-        if (runtime.clock.now() - began > ATTACH_MS)
-          failures = 0;
-      } catch (error) {
-        isRefused = !isTemporary(HedgerowError.from(error));
-        this.#onFailure("attach", error);
-      }
-      this.#outages.awaitStream();
-      await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
-    }
-  }
   async #serve(node) {
-    const { runtime, calls, logger } = this.options;
+    const { runtime, calls } = this.options;
     const unsupported = this.#roles.unsupportedError(node);
     if (unsupported !== null) {
       const problem = this.node ? "the node has other flags now" : "the node lacks a flag";
-      if (this.#hasStarted)
-        logger.error(problem, errorFields(unsupported));
-      else
-        this.#opened.reject(unsupported);
+      this.#loop.onUnsupported(problem, unsupported);
     }
     this.#taskFailures = noFailures();
     const attachment = new ClientAttachment({
-      ...{ runtime, calls, node, ready: this.#ready.promise },
+      runtime,
+      calls,
+      node,
+      ready: this.#ready.promise,
       roles: () => this.#roles.offerTo(node),
       taskFailures: () => ({
         ...this.#taskFailures,
@@ -7687,37 +8006,17 @@ class AttachedMember {
       onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
       onMembers: (members) => this.#setMembers(members),
       onStreamOpened: () => {
-        if (this.#hasStarted)
+        if (this.#loop.isProgramRunning)
           this.#notifyGap();
-        this.#hasStarted = true;
-        this.#opened.resolve();
+        this.#loop.onStreamOpened();
       },
       onGap: () => this.#notifyGap(),
       onSuccess: (method) => this.#outages.succeeded(method),
-      onFailure: (method, error) => this.#onFailure(method, error)
+      onFailure: (method, error) => this.#loop.onFailure(method, error)
     });
     this.#attachment = attachment;
     await new Promise((resolve) => onAbort(attachment.signal, resolve));
     await attachment.grants.close();
-  }
-  #onFailure(method, thrown) {
-    const error = namingTheFlag(HedgerowError.from(thrown));
-    this.#lastFailure = error;
-    if (this.#closing.signal.aborted) {
-      this.options.logger.debug("a call has failed while closing", {
-        method,
-        ...errorFields(error)
-      });
-    } else if (this.#hasStarted || isTemporary(error))
-      this.#outages.failed(method, error);
-    else
-      this.#opened.reject(error);
-  }
-  #noNodeError(waitMs) {
-    const cause = this.#lastFailure ?? undefined;
-    const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
-    const fix = "start one with --attach, or correct the address";
-    return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
   #checkRole(what, role) {
     if (this.node === null || this.#loggedRoles.has(role))
@@ -7762,25 +8061,16 @@ class AttachedMember {
 function noFailures() {
   return { leader: 0n, owner: 0n, lock: 0n };
 }
-function isTemporary(error) {
-  return mayRepeat(error, "none") || error.code === "claim_lost";
-}
-function namingTheFlag(error) {
-  if (!(error.cause instanceof UnknownMethod))
-    return error;
-  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
-  return new HedgerowError("not_supported", message, { cause: error });
-}
 
 // src/client/attach/attachment-calls.ts
-import { create as create7 } from "@bufbuild/protobuf";
+import { create as create9 } from "@bufbuild/protobuf";
 function attachmentCallsOf(repeating, shortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? create7(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? create9(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
@@ -7889,7 +8179,7 @@ function handlersWithNode(handlers, node) {
 
 // src/client/attach/result-shortcut.ts
 import { connect } from "node:net";
-import { create as create8, toBinary } from "@bufbuild/protobuf";
+import { create as create10, toBinary } from "@bufbuild/protobuf";
 var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
 var SUCCESS = [
   `\r
@@ -7913,7 +8203,7 @@ content-type: application/proto\r
 `;
   const idle = [];
   return async (given, { timeoutMs, signal }) => {
-    const request = create8(FinishDeliveriesRequestSchema, given);
+    const request = create10(FinishDeliveriesRequestSchema, given);
     const body = toBinary(FinishDeliveriesRequestSchema, request);
     let head = `${start}hedgerow-attachment: ${request.attachment}\r
 `;

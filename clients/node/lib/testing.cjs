@@ -40,7 +40,7 @@ __export(exports_index, {
 module.exports = __toCommonJS(exports_index);
 
 // src/testing/start-node.ts
-var import_node = require("#client");
+var import_node2 = require("#client");
 
 // src/testing/find-command.ts
 var import_node_fs = require("node:fs");
@@ -101,6 +101,25 @@ function isProgram(path) {
   }
 }
 
+// src/testing/test-node-call.ts
+var import_node_http = require("node:http");
+var import_consumers = require("node:stream/consumers");
+var import_node = require("#client");
+async function callTestNode(address, route, argument = "") {
+  const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
+  const response = await new Promise((resolve, reject) => {
+    import_node_http.request(`${address}/test/${route}`, options, resolve).on("error", reject).end(argument);
+  });
+  const body = await import_consumers.json(response);
+  if (response.statusCode === 200)
+    return body;
+  const { code, message } = body;
+  if (!message.startsWith("no route"))
+    throw new import_node.HedgerowError(code, message);
+  const problem = "the command hedgerow is older than this client";
+  throw new import_node.HedgerowError("not_supported", `${problem}: install release 0.6.0 or later`);
+}
+
 // src/testing/test-node-process.ts
 var import_node_child_process = require("node:child_process");
 var import_node_readline = require("node:readline");
@@ -158,17 +177,38 @@ async function startNode(options = {}) {
   const env = process.env;
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
   const address = await child.ready();
-  const client = import_node.connect(address);
+  const client = import_node2.connect(address);
   const stop = () => client.close().finally(() => child.stop());
   return {
     address,
     client,
     async revokeLock(name) {
-      await import_node.createClient({ addresses: address }).revokeLock({ name });
+      await import_node2.createClient({ addresses: address }).revokeLock({ name });
+    },
+    async revokeLeadership() {
+      await callTestNode(address, "revoke-leadership");
+    },
+    async revokeKey(key) {
+      checkText("revokeKey: key", key);
+      await callTestNode(address, "revoke-key", key);
+    },
+    async runSchedule(name) {
+      checkText("runSchedule: name", name);
+      const { time } = await callTestNode(address, "run-schedule", name);
+      const runs = await client.runs(name);
+      const run = runs.find((each) => each.manual && each.time.toISOString() === time);
+      if (run !== undefined)
+        return run;
+      const problem = `the run has left the history of ${JSON.stringify(name)}`;
+      throw new import_node2.HedgerowError("not_found", `${problem}: do not delete the schedule meanwhile`);
     },
     stop,
     [Symbol.asyncDispose]: stop
   };
+}
+function checkText(what, value) {
+  if (typeof value !== "string")
+    throw new TypeError(`${what} is ${typeof value}: give a string`);
 }
 function flagsOf({ attach = false, flags = [], ...others }) {
   const [unknown] = Object.keys(others);

@@ -1,5 +1,9 @@
 // src/testing/start-node.ts
-import { connect, createClient } from "#client";
+import {
+  connect,
+  createClient,
+  HedgerowError as HedgerowError2
+} from "#client";
 
 // src/testing/find-command.ts
 import { accessSync, constants, readFileSync, statSync } from "node:fs";
@@ -58,6 +62,25 @@ function isProgram(path) {
   } catch {
     return false;
   }
+}
+
+// src/testing/test-node-call.ts
+import { request } from "node:http";
+import { json } from "node:stream/consumers";
+import { HedgerowError } from "#client";
+async function callTestNode(address, route, argument = "") {
+  const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
+  const response = await new Promise((resolve, reject) => {
+    request(`${address}/test/${route}`, options, resolve).on("error", reject).end(argument);
+  });
+  const body = await json(response);
+  if (response.statusCode === 200)
+    return body;
+  const { code, message } = body;
+  if (!message.startsWith("no route"))
+    throw new HedgerowError(code, message);
+  const problem = "the command hedgerow is older than this client";
+  throw new HedgerowError("not_supported", `${problem}: install release 0.6.0 or later`);
 }
 
 // src/testing/test-node-process.ts
@@ -125,9 +148,30 @@ async function startNode(options = {}) {
     async revokeLock(name) {
       await createClient({ addresses: address }).revokeLock({ name });
     },
+    async revokeLeadership() {
+      await callTestNode(address, "revoke-leadership");
+    },
+    async revokeKey(key) {
+      checkText("revokeKey: key", key);
+      await callTestNode(address, "revoke-key", key);
+    },
+    async runSchedule(name) {
+      checkText("runSchedule: name", name);
+      const { time } = await callTestNode(address, "run-schedule", name);
+      const runs = await client.runs(name);
+      const run = runs.find((each) => each.manual && each.time.toISOString() === time);
+      if (run !== undefined)
+        return run;
+      const problem = `the run has left the history of ${JSON.stringify(name)}`;
+      throw new HedgerowError2("not_found", `${problem}: do not delete the schedule meanwhile`);
+    },
     stop,
     [Symbol.asyncDispose]: stop
   };
+}
+function checkText(what, value) {
+  if (typeof value !== "string")
+    throw new TypeError(`${what} is ${typeof value}: give a string`);
 }
 function flagsOf({ attach = false, flags = [], ...others }) {
   const [unknown] = Object.keys(others);

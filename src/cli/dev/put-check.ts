@@ -76,7 +76,7 @@ async function repeated<T>(call: () => Promise<T>): Promise<T> {
     try {
       return await call();
     } catch (error) {
-      if (!(error instanceof HedgerowError) || !mayRepeat(error, "same")) throw error;
+      if (!(error instanceof HedgerowError) || !mayRepeat(error, "idempotent")) throw error;
     }
   }
 }

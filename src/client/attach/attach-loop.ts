@@ -110,7 +110,7 @@ export class AttachLoop {
 }
 
 function isTemporary(error: HedgerowError): boolean {
-  return mayRepeat(error, "none") || error.code === "claim_lost";
+  return mayRepeat(error, "read") || error.code === "claim_lost";
 }
 
 /** An older release knows neither the call nor its flag. */

@@ -13,7 +13,7 @@ export class OutageLog {
   constructor(private readonly logger: Logger) {}
 
   failed(method: string, error: HedgerowError): void {
-    const isOutage = mayRepeat(error, "none");
+    const isOutage = mayRepeat(error, "read");
     const kind = isOutage ? "outage" : error.code;
     this.#failing.add(method);
     if (this.#logged.has(kind)) return;

@@ -152,14 +152,15 @@ function hasNodeResponded(error: HedgerowError): boolean {
 }
 
 /**
- * After a broken call the claim may seem taken until its node notices. `canceled`: that node has withdrawn the hold, and
- * the client repeated the call at an older node, which requests no new permit.
+ * Whether the wait goes on after this error. After a broken call the claim may seem taken until its node notices. That
+ * node then withdraws the call's `hold`. If the client has repeated the call at a node of an older release, that node
+ * responds with `canceled`, and only a call with a new `hold` gets a permit.
  */
 function isTemporary(error: HedgerowError): boolean {
   if (error.retryDelayMs === NEVER_MS) return false;
   return (
     HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") ||
-    mayRepeat(error, "none")
+    mayRepeat(error, "read")
   );
 }
 

@@ -153,7 +153,7 @@ export class Calls {
     const operation = this.#begin(method.name, options, Infinity);
     const replayable = Symbol.asyncIterator in requests ? null : requests;
     const retries = replayable === null ? 0 : this.#retrier.retriesOf(operation, defaultRetries);
-    const idempotency = replayable === null ? "twice" : idempotencyOf(method, replayable[0]);
+    const idempotency = replayable === null ? "at most once" : idempotencyOf(method, replayable[0]);
     let url = "";
     const open = async (opened: string) => {
       url = opened;
@@ -171,7 +171,7 @@ export class Calls {
       if (opened.trailer) options.onTrailer?.(opened.trailer);
     } catch (error) {
       const failure = operation.ended ?? failureOf(error);
-      if (mayRepeat(failure, "none")) this.#addresses.leave(url); // for the stream that continues this one
+      if (mayRepeat(failure, "read")) this.#addresses.leave(url); // for the stream that continues this one
       const isInterrupted = operation.ended !== null && url !== "";
       throw isInterrupted && hasLastingEffect(method, idempotency)
         ? interruptedError(operation.what, failure)
@@ -214,7 +214,7 @@ export class Calls {
       this.logTime.update(microsOf(logTime));
     } catch (error) {
       // A proxy may pass only writes. After other refusals the write has its own error.
-      if (mayRepeat(failureOf(error), "none")) throw error;
+      if (mayRepeat(failureOf(error), "read")) throw error;
     }
     return this.logTime.validUntil();
   }

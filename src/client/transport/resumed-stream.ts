@@ -62,7 +62,7 @@ async function* streamAcrossNodes<I extends DescMessage, O extends DescMessage>(
       return;
     } catch (error) {
       // A stream that ends without a response has used up its retries.
-      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "none")) throw error;
+      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "read")) throw error;
       if (clock.now() >= deadline) throw error;
     }
     await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {}); // the next stream reports an abort

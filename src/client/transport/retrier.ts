@@ -58,7 +58,12 @@ export class Retrier {
     private readonly sender: AttemptSender,
   ) {}
 
-  /** Calls `send` until an attempt succeeds. Throws the last attempt's error, or `outcome_unknown` in its place. */
+  /**
+   * Calls `send` until an attempt succeeds. An attempt that certainly did nothing is always repeated. One with an unknown
+   * outcome is repeated unless the call is "at most once". Throws the last attempt's error. If an earlier attempt may
+   * still take effect, or the caller has interrupted a sent write, an error that says "not done" would be wrong, and
+   * `outcome_unknown` takes its place.
+   */
   async run<T>(
     operation: Operation,
     send: (url: string, timeoutMs: number) => Promise<T>,
@@ -82,6 +87,7 @@ export class Retrier {
         const error = isSent
           ? (operation.ended ?? attemptError(failureOf(thrown), request, url))
           : thrown.reason;
+        // `unavailable` means that the attempt never reached a node, however long it took.
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered) attempt = 0;
         const pauseMs = this.#pauseMs(attempt, error);
@@ -93,7 +99,7 @@ export class Retrier {
             throw interruptedError(operation.what, error);
           throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
         }
-        hadUnknownOutcome ||= idempotency === "same" && isOutcomeUnknownToClient(error);
+        hadUnknownOutcome ||= idempotency === "idempotent" && isOutcomeUnknownToClient(error);
         this.options.onRetry(error);
         await this.#switchNode(url, error, operation);
         await sleep(clock, pauseMs, operation.signal).catch(() => {}); // the next attempt reports the end
@@ -107,6 +113,7 @@ export class Retrier {
   }
 
   #hasTimeForRetry(operation: Operation, error: HedgerowError, pauseMs: number): boolean {
+    // The grace only awaits the node's last error, and is no time for another attempt. No timer can be longer than the maximum.
     const { graceMs } = this.options;
     const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - graceMs);
     const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
@@ -114,7 +121,8 @@ export class Retrier {
   }
 
   /**
-   * Timeout of one attempt: leaves time to call another node, if a retry is allowed. `waitMs`: how long the node may
+   * Timeout of one attempt: leaves time to call another node. An "at most once" call gets all the time, since it is not
+   * repeated after a timeout. `waitMs`: how long the node may
    * wait before it responds.
    */
   #attemptMs(
@@ -124,7 +132,7 @@ export class Retrier {
     maxMs: number,
   ): number {
     const remainingMs = operation.remainingMs();
-    if (idempotency === "twice" || this.addresses.urls.length === 1) return remainingMs;
+    if (idempotency === "at most once" || this.addresses.urls.length === 1) return remainingMs;
     return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
   }
 

@@ -5,80 +5,80 @@ import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { isPermanentRefusal } from "../../rpc/refusals.ts";
 
 /**
- * Effect of repeating a call. "none": the call only reads. "same": the result is that of one call. "twice": the call
- * may take effect twice.
+ * Whether a call is safe to repeat. "read": it has no effect that the caller must know of. "idempotent": two attempts have the
+ * effect of one. "at most once": a second attempt would have a second effect.
  */
-export type Idempotency = "none" | "same" | "twice";
+export type Idempotency = "read" | "idempotent" | "at most once";
 
 type Method = keyof typeof HedgerowService.method;
 
-/** "by id": "same" if the request has an id, since the database inserts a version with an id only once. */
+/** "by id": "idempotent" if the request has an id, since the database inserts a version with an id only once. */
 const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
-  status: "none",
+  status: "read",
   put: "by id",
   transact: "by id",
   delete: "by id",
   purge: "by id",
-  get: "none",
-  keys: "none",
-  list: "none",
-  owner: "none",
-  watchLog: "none",
-  watchPrefix: "none",
-  watchMembers: "none",
-  spillRead: "none",
-  spillStats: "none",
-  claims: "none",
-  shards: "none",
-  schedules: "none",
-  scheduleRuns: "none",
-  keepHold: "same",
+  get: "read",
+  keys: "read",
+  list: "read",
+  owner: "read",
+  watchLog: "read",
+  watchPrefix: "read",
+  watchMembers: "read",
+  spillRead: "read",
+  spillStats: "read",
+  claims: "read",
+  shards: "read",
+  schedules: "read",
+  scheduleRuns: "read",
+  keepHold: "idempotent",
   // At worst, a lock without a holder stays locked until its lease expires.
-  acquireLock: "same",
-  releaseLock: "same",
+  acquireLock: "idempotent",
+  releaseLock: "idempotent",
   // An owner has one permit, and a repeated call extends it.
-  acquireSemaphore: "same",
-  releaseSemaphore: "same",
-  cancelWait: "same",
+  acquireSemaphore: "idempotent",
+  releaseSemaphore: "idempotent",
+  cancelWait: "idempotent",
   // At worst, an attempt without a client counts as crashed when its lease expires.
-  acquireRun: "same",
-  renewRun: "same",
-  finishRun: "same",
-  pauseSchedule: "same",
-  resumeSchedule: "same",
-  runSchedule: "twice",
-  deleteSchedule: "twice",
+  acquireRun: "idempotent",
+  renewRun: "idempotent",
+  finishRun: "idempotent",
+  pauseSchedule: "idempotent",
+  resumeSchedule: "idempotent",
+  runSchedule: "at most once",
+  deleteSchedule: "at most once",
   // A repeated call could hit the next holder, or the next leader.
-  revokeLock: "twice",
-  revokePermit: "twice",
-  stepDown: "twice",
-  send: "twice",
-  sendToOwner: "twice",
-  broadcast: "twice",
-  streamToLeader: "twice",
-  streamBroadcast: "twice",
-  holdLock: "twice",
-  holdSemaphore: "twice",
-  spillWrite: "twice",
-  spillClose: "twice",
-  batchReads: "none",
-  batchWrites: "twice",
-  batchClaims: "twice",
-  attach: "none",
-  renewAttachment: "twice",
-  watchAttachment: "twice",
-  finishDeliveries: "none",
-  detach: "none",
-  lookUpSharder: "none",
+  revokeLock: "at most once",
+  revokePermit: "at most once",
+  stepDown: "at most once",
+  send: "at most once",
+  sendToOwner: "at most once",
+  broadcast: "at most once",
+  streamToLeader: "at most once",
+  streamBroadcast: "at most once",
+  holdLock: "at most once",
+  holdSemaphore: "at most once",
+  spillWrite: "at most once",
+  spillClose: "at most once",
+  batchReads: "read",
+  batchWrites: "at most once",
+  batchClaims: "at most once",
+  attach: "read",
+  renewAttachment: "at most once",
+  watchAttachment: "at most once",
+  finishDeliveries: "read",
+  detach: "read",
+  lookUpSharder: "read",
 };
 
 /** `request` must be a request of `method`. */
 export function idempotencyOf({ parent, localName }: DescMethod, request: unknown): Idempotency {
-  if (parent !== HedgerowService) return "twice";
+  if (parent !== HedgerowService) return "at most once";
   const idempotency = IDEMPOTENCY[localName as Method];
   if (idempotency !== "by id") return idempotency;
   const write = request as WriteRequest;
-  return allowsId(write) && write.id !== "" ? "same" : "twice";
+  return allowsId(write) && write.id !== "" ? "idempotent" : "at most once";
 }
 
 /** Whether the request is a write that has no id, and is safe to repeat with one. */
@@ -113,7 +113,7 @@ export function mayRepeat(error: HedgerowError, idempotency: Idempotency): boole
     case "overloaded":
       return true;
     default:
-      return isOutcomeUnknownToClient(error) && idempotency !== "twice";
+      return isOutcomeUnknownToClient(error) && idempotency !== "at most once";
   }
 }
 
@@ -140,7 +140,7 @@ export function isWrite({ parent, localName }: DescMethod): boolean {
 export function hasLastingEffect(method: DescMethod, idempotency: Idempotency): boolean {
   const { holdLock, holdSemaphore } = HedgerowService.method;
   if (method === holdLock || method === holdSemaphore) return false;
-  return idempotency === "twice" || isWrite(method);
+  return idempotency === "at most once" || isWrite(method);
 }
 
 /** The error of a call with an effect, after an attempt with an unknown outcome. `last` is that of the last attempt. */

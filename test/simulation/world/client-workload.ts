@@ -98,7 +98,7 @@ export class ClientWorkload {
         value === null ? log.writer.remove("purge", key, options) : log.put(key, value, options),
       );
       if (!HedgerowError.is(result)) return result;
-      if (attempt === MAX_ATTEMPTS || !mayRepeat(result, "same"))
+      if (attempt === MAX_ATTEMPTS || !mayRepeat(result, "idempotent"))
         return isOutcomeUnknown ? errorAfterUnknownOutcome(result, request) : result;
       isOutcomeUnknown ||= isOutcomeUnknownToClient(result);
     }

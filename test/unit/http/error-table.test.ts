@@ -29,7 +29,7 @@ test("reference/errors.md says for each code whether the call took effect, as th
   for (const [, code, done = "", advice] of rows) {
     const error = new HedgerowError(code as ErrorCode, "why");
     if (isOutcomeUnknownToClient(error)) expect([code, done]).toEqual([code, "maybe"]);
-    else if (mayRepeat(error, "twice")) expect([code, done]).toEqual([code, "no"]);
+    else if (mayRepeat(error, "at most once")) expect([code, done]).toEqual([code, "no"]);
     else expect(["no", "maybe"]).toContain(done);
     expect(advice).toMatch(/^[^:]+: .+\.$/);
   }

@@ -54,8 +54,7 @@ type StopPhase = "not-begun" | "ending-work" | "releasing";
 
 /**
  * Stops the parts of a node in order. `resign` ends the program's work and releases all claims, while calls continue.
- * `stop` then leaves the cluster. Between the two, `Hedgerow` waits for the calls in progress. DESIGN.md has the reasons
- * for the order, under "Stop".
+ * `stop` then leaves the cluster. Between the two, `Hedgerow` waits for the calls in progress.
  */
 export class StopSequence {
   #phase: StopPhase = "not-begun";
@@ -91,7 +90,11 @@ export class StopSequence {
     return this.#stopped;
   }
 
-  /** Awaits only steps that have something to wait for. So an idle node begins all its releases at once. */
+  /**
+   * Work ends before the release of its claim, or the next holder would begin beside it. Jobs end first, since they may use
+   * locks during their grace. Then the leader's tasks end, then the work under locks and permits, and then the releases
+   * follow. Awaits only steps that have something to wait for, so an idle node begins all its releases at once.
+   */
   async #resign(): Promise<void> {
     const { clock, gossip, election, owners, schedules, tasks, locks, semaphores, log } =
       this.parts;
@@ -102,11 +105,13 @@ export class StopSequence {
     if (election === null) return;
 
     const jobsEnded = schedules.stop();
+    // A node that leaves must not ask the leader to yield to it.
     const monitorStopped = election.stopMonitoring();
     const keysHandedOver = owners?.stop();
     // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
     if (jobsEnded !== null) await jobsEnded;
 
+    // The leader's work gets the same second as an owner's, before the next leader may begin.
     const leadsUntil = clock.now() + WORK_GRACE_MS;
     const { attachServer } = this.parts;
     const grantEnded = attachServer?.grants.leadership?.stop() ?? null;
@@ -126,9 +131,11 @@ export class StopSequence {
     }
 
     this.#phase = "releasing";
+    // Locks are released in the store, and need no leader.
     const locksReleased = locks.stop();
     // Permits go first, while this node still leads: afterwards there may be no leader to release them to.
     await semaphores.stop();
+    // A short term first purges the keys that are due, which only a leader may do.
     if (leaseReleasedEarly === null) await log.expiry?.finishTerm();
     await (leaseReleasedEarly ?? election.resign());
     await Promise.all([locksReleased, monitorStopped, keysHandedOver]);

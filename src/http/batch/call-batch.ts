@@ -109,7 +109,11 @@ export class CallBatch {
 
   /**
    * Waits for results, and returns those of one turn of the event loop. The caller must have sent the previous ones.
-   * Throws `outcome_unknown` if far too many replies are unread.
+   *
+   * The node limits the memory of responses that clients have not read. So each message counts as unread from its return
+   * until the next call of `next`. Batches below SMALL_BYTES (64 KiB) are not counted, since most are that small and
+   * counting takes time. Throws `outcome_unknown` if the unread bytes exceed twice the node's limit: the calls have run,
+   * but their results are dropped.
    */
   async next(): Promise<ResultInBatch[]> {
     if (this.#bytes >= SMALL_BYTES) this.#reply?.markRead(); // the connection has taken the previous results
@@ -120,7 +124,6 @@ export class CallBatch {
       });
       this.#wake = null;
     }
-    // Small batches reserve no memory.
     return this.#bytes < SMALL_BYTES ? this.#ready.splice(0) : this.#takeMessage();
   }
 
@@ -141,7 +144,7 @@ export class CallBatch {
     this.#end(call, { case: "error", value }, error.code);
   }
 
-  /** Takes the ready results that fill one message, and counts their bytes as unread. */
+  /** Takes the ready results that fill one message, and counts their bytes as unread, in place of what `#fits` has reserved. */
   #takeMessage(): ResultInBatch[] {
     let count = 0;
     let bytes = 0;

@@ -71,7 +71,8 @@ func (r *grantRequest) run(send sendRequest) {
 	case r.responses <- grantResponse{granted, err}:
 	case <-r.abandoned:
 		if err == nil {
-			r.client.releaseGrant(r.what, granted, true)
+			const isHeld = true // a grant that has just arrived
+			r.client.releaseGrant(r.what, granted, isHeld)
 		}
 	}
 }

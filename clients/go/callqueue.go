@@ -39,7 +39,7 @@ type callQueue struct {
 	timer *time.Timer
 }
 
-// slot is the place of one request in flight. It is free when that request has ended or is late.
+// slot counts one request as in flight. It is free when that request has ended or is late.
 type slot struct{ lateAt time.Time }
 
 func (s *slot) isFree(now time.Time) bool { return !now.Before(s.lateAt) }

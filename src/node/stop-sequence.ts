@@ -84,7 +84,7 @@ export class StopSequence {
     return this.#resigned;
   }
 
-  /** Resigns, sends a good-bye to the members, and fails the remaining calls with `stopped`. Idempotent. */
+  /** Resigns, notifies the members of the stop, and fails the remaining calls with `stopped`. Idempotent. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;

@@ -41,7 +41,7 @@ export interface GrantWaitOptions {
 type Contact =
   /** No node has responded yet. The wait fails when `connectTimeoutMs` is over. */
   | "none"
-  /** The same, but the last call broke off, as if its node had died during a long wait. The next call is short, and decides. */
+  /** No node has responded, but the last call broke off, as if its node had died during a long wait. A short call decides. */
   | "probing"
   /** A node has responded, or the caller has set no limit. The wait outlasts any outage. */
   | "established";
@@ -59,7 +59,7 @@ export class GrantWait {
   readonly #clock: Clock;
   readonly #contactDeadline: number;
   #contact: Contact;
-  /** Whether `already_held` may be due to a permit that nobody uses, which will expire. */
+  /** Whether `already_held` may be due to an unused permit, which will expire. */
   #mayBeOwnPermit: boolean;
   #previousError: unknown = null;
 

@@ -26,7 +26,7 @@ import { callOf } from "./client-keys.ts";
 import { batchFromWire, entryFromWire } from "./from-wire.ts";
 import { StreamFreshness } from "./stream-freshness.ts";
 
-/** Milliseconds before a watch begins again after `overloaded`. Only the end of another watch makes room, which is rare. */
+/** Milliseconds before a watch begins again after `overloaded`. Only the end of another watch frees capacity, which is rare. */
 const BUSY_PAUSE_MS = 1_000;
 
 export interface ClientWatchesOptions {

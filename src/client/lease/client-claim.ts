@@ -56,7 +56,7 @@ export class ClientClaim extends HeldClaim {
   readonly #end = Promise.withResolvers<void>();
   /** Whether the caller has left before the confirmation. The node then probably still holds the claim. */
   #isCanceled = false;
-  /** Message of the last failed renewal; null after a success. It tells the program why its claim has expired. */
+  /** Message of the last failed renewal; null after a success. The error of an expired claim names it. */
   #renewalFailure: string | null = null;
 
   private constructor(options: ClientClaimOptions, grant: Grant) {

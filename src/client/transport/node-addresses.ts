@@ -4,7 +4,7 @@ export class NodeAddresses {
   /** URL of each node whose peer address is known. */
   readonly byNode = new Map<string, string>();
 
-  /** `urls`: HTTP listeners, minimum one. */
+  /** `urls`: HTTP listeners, at least one. */
   constructor(readonly urls: readonly string[]) {}
 
   get current(): string {

@@ -60,7 +60,7 @@ export function connectBatches(
   };
 }
 
-/** Reads the request, and starts its calls. An error of the whole request tells the client that no call has started. */
+/** Reads the request, and starts its calls. An error of the whole request means that no call has started. */
 async function serve(
   method: DescMethod,
   kind: BatchKind,

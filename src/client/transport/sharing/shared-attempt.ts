@@ -38,7 +38,7 @@ export interface SharedAttemptOptions {
 type AttemptState =
   /** No node has it: it is queued, or has come back from a batch. */
   | { readonly kind: "unsent" }
-  /** `leave` tells the batch that the result has no reader any more. */
+  /** `leave` notifies the batch that the result has no reader any more. */
   | { readonly kind: "in batch"; readonly leave: () => void }
   /** In a request of its own. */
   | { readonly kind: "alone"; readonly response: Promise<PlainResponse> };

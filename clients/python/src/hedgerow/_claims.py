@@ -16,7 +16,7 @@ from ._cancel_wait import CANCELED_OPEN, cancel_wait
 from ._claim import Claim, Grant
 from ._claim_wait import ClaimWait
 from ._clock import now
-from ._errors import HedgerowError, closed_error
+from ._errors import CLIENT_CLOSED, HedgerowError, closed_error
 from ._grant_requests import RESPONSE_TIMEOUT, GrantRequests, LockRequests, PermitRequests
 from ._log import WARNING_INTERVAL, logger
 from ._older import HoldSupport
@@ -34,7 +34,7 @@ _DEADLINE_GRACE = 0.25
 _MIN_RESPONSE_TIMEOUT = 1
 """Minimum seconds for a node to respond. So even a very short wait gets a free lock."""
 _CANCELED_QUEUED = CANCELED_OPEN + 1
-"""Seconds for which a canceled request may keep its owner in the leader's queue."""
+"""Seconds for which a canceled request may keep its owner in the leader's queue: 1 s beyond its abort."""
 _CANCELED_POLL = 0.1
 """Seconds between the calls of a waiter whose owner is still in that queue. It usually leaves within a round trip."""
 _LOGGED_PAUSE = 0.5
@@ -83,7 +83,7 @@ class Claims:
     async def end_work(self) -> None:
         """Ends the waits, and the work under the claims. A claim whose work takes too long is left to expire."""
         self._stopped.abort(closed_error())
-        reason, deadline = "the client is closed", now() + WORK_CLOSE_TIMEOUT
+        reason, deadline = CLIENT_CLOSED, now() + WORK_CLOSE_TIMEOUT
         working = [claim for claim in self._held if claim.has_work]
         for claim in working:
             claim.interrupt(reason)
@@ -139,7 +139,11 @@ class Claims:
             raise
 
     async def _await_claim(self, requests: GrantRequests, wait: ClaimWait) -> Claim:
-        """Repeats the call until a grant is confirmed, or until `wait` gives up."""
+        """Repeats the call until a grant is confirmed, or until `wait` gives up.
+
+        `wait` goes on while the caller has time: at once if the claim is still taken, and with a back-off during an
+        outage. Any other error ends it. `waited` keeps the caller's position in the queue from one call to the next.
+        """
         while True:
             sent_at = now()
             seconds = min(_MAX_WAIT, max(0, wait.deadline - sent_at))
@@ -189,7 +193,7 @@ class Claims:
         """Returns the claim when its work may start. Otherwise releases it."""
         self._held[claim] = requests.fence_name
         if self._stopped.is_set():  # `close` has missed this claim
-            claim.lose("the client is closed")
+            claim.lose(CLIENT_CLOSED)
         try:
             await claim.confirm()
         except HedgerowError:

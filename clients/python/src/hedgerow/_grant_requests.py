@@ -34,7 +34,7 @@ class LockRequests:
         self._lease_ms = lease_ms_of(lease)
 
     async def request_grant(self, wait: float, waited: float, wait_id: str) -> Grant:
-        """Makes one attempt, which the node holds for up to `wait` seconds. `waited` keeps the place in its queue."""
+        """Makes one attempt, which the node holds for up to `wait` seconds. `waited` keeps the queue position."""
         calls, name = self._calls, self._name
         request = pb.AcquireLockRequest(
             name=name,

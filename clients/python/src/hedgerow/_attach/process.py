@@ -7,7 +7,7 @@ from .._callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
 from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
 from .._clock import backoff, now
 from .._connection import Connection
-from .._errors import HedgerowError, closed_error
+from .._errors import CLIENT_CLOSED, HedgerowError, closed_error
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
@@ -157,7 +157,7 @@ class AttachedProcess:
     async def close(self) -> None:
         """Lets quick handlers finish, gives up the grants, waits for their work, and detaches.
 
-        The renewals continue until the last step. They tell the node which grants are no longer in use.
+        The renewals continue until the last step. They report the grants that are no longer in use.
         """
         self._dispatcher.close()
         if not self._dispatcher.idle.is_set():
@@ -169,7 +169,7 @@ class AttachedProcess:
             await asyncio.wait([self._attaching])
         attachment = self._attachment
         if attachment is not None:
-            attachment.grants.close("the client is closed")
+            attachment.grants.close(CLIENT_CLOSED)
             attachment.renew_soon()
         self._dispatcher.abort_all(reason)
         _, has_ended = await asyncio.gather(

@@ -1,10 +1,11 @@
 // The full package's command and `startNode` under other installers than those of install.test.ts, in their usual modes.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdtemp, rm } from "node:fs/promises";
+import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { version } from "../../../package.json";
 import { barePath } from "../../kit/bare-path.ts";
+import { ROOT } from "../docs/manual.ts";
 import { type Installer, installInstallers, npm, PNPM, yarn } from "./installers.ts";
 import { pack, packClient, Project, TIMEOUT_MS } from "./package-kit.ts";
 
@@ -69,6 +70,28 @@ test.each<[string, Installer]>([
       await project.write(name, `${line}${PROGRAM}\nmain(startNode);`);
       expect(await run(...exec, "node", name)).toStartWith("hello 200\nhello 200\n");
     }
+  },
+  TIMEOUT_MS,
+);
+
+// Each packs a git dependency by its own reading of "files". Yarn leaves out a nested folder that is named without `/**`.
+test.each(["yarn", "pnpm", "npm"])(
+  "%s packs the command and the client of the full package",
+  async (installer) => {
+    const project = await Project.create();
+    for (const path of ["package.json", "lib", "clients/node"])
+      await cp(join(ROOT, path), join(project.folder, path), { recursive: true });
+    const PATH = [commands, process.env.PATH].join(delimiter);
+    const { said } = await project.try([installer, "pack", "--dry-run"], {
+      ...yarn("pnp").env,
+      PATH,
+    });
+    for (const path of [
+      "lib/hedgerow.js",
+      "clients/node/package.json",
+      "clients/node/lib/client.js",
+    ])
+      expect(said).toContain(path);
   },
   TIMEOUT_MS,
 );

@@ -17,11 +17,7 @@ import type { Semaphores } from "../../../src/semaphore/semaphores.ts";
 import { loneApi, loneParts, loneHolds } from "../../kit/http/lone-api.ts";
 
 /** A client of a listener for this node. Its holds use the clock `time`. */
-function serving(
-  replaced: FakeMethods,
-  time: Clock = systemClock(),
-  claims = loneParts(time),
-) {
+function serving(replaced: FakeMethods, time: Clock = systemClock(), claims = loneParts(time)) {
   const node = fakeNode(replaced);
   const listener = serveApp(appFor(node, { api: loneApi(node, time, undefined, claims) }));
   atEnd(() => listener.stop());

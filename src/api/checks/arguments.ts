@@ -36,7 +36,7 @@ const KINDS = {
   ephemeral: YES_NO,
   expiryMs: MILLISECONDS,
   fence: [
-    "{ name, token } of a held lock, two strings",
+    "{ name, token } of a held lock, two strings; permits and broadcasts have no fence",
     (given) =>
       isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token")),
   ],

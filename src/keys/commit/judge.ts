@@ -14,6 +14,7 @@ import {
   type StoredEntry,
   type VersionHead,
 } from "../../store/ports.ts";
+import { isUsersRow } from "../../store/reserved-names.ts";
 import { ephemeralRowId, lockOfVersion } from "../expiry/due-rows.ts";
 import { isTombstone, markOf } from "../marks.ts";
 import { type Condition, callOf, isRepeatable, unconfirmedError, type Write } from "../write.ts";
@@ -327,5 +328,8 @@ function otherVersionError(
 
 function fencedError(write: Write, { name, token }: Fence): HedgerowError {
   const problem = `lock ${JSON.stringify(nameOfRow(name))} no longer has token ${token}; nothing was written`;
-  return new HedgerowError("fenced", `${callOf(write)}: ${problem}: acquire the lock again`);
+  const fix = isUsersRow(name)
+    ? "acquire the lock again"
+    : "stop this work, since that term as leader or owner has ended";
+  return new HedgerowError("fenced", `${callOf(write)}: ${problem}: ${fix}`);
 }

@@ -26,7 +26,10 @@ test("a put that the fence of a key's owner refuses ends the claim at once, and 
   const { name = "", token = "", signal } = owned() ?? {};
 
   const older = direct({ name, token: "1" });
-  expect(story.outcome(core.log.put("key", "value", older)).error?.code).toBe("fenced");
+  expect(story.outcome(core.log.put("key", "value", older)).error).toMatchObject({
+    code: "fenced",
+    message: expect.stringContaining("that term as leader or owner has ended"),
+  });
   expect(signal?.aborted).toBe(false);
 
   story.cluster.database.deleteLockRow(name);

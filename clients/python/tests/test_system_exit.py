@@ -1,14 +1,11 @@
-"""`sys.exit()` fails a task, job or handler. Only that of a signal handler ends the program."""
+"""`sys.exit()` in a task, job or handler ends a program with asyncio, and fails the function with threads."""
 
-import asyncio
 import sys
 from collections.abc import Iterator
 
 import pytest
-from attached import attach_node, eventually
-from nodes import LONG, Node, connect, program, raises, until
-
-import hedgerow
+from attached import attach_node
+from nodes import Node, connect, program, until
 
 
 @pytest.fixture(scope="module")
@@ -17,29 +14,36 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         yield node
 
 
-def test_sys_exit_fails_a_task_job_or_handler_with_asyncio_as_with_threads(server: Node) -> None:
-    exits: list[object] = []
+@pytest.mark.parametrize(
+    "start",
+    [
+        pytest.param('await node.while_locked("exits", leave, lease=600)', id="task"),
+        pytest.param('await node.schedule("exits", "0 0 1 1 *", leave); await node.run_schedule("exits")', id="job"),
+        pytest.param('await node.broadcast("x")', id="handler"),
+    ],
+)
+def test_sys_exit_ends_a_program_with_asyncio(server: Node, start: str) -> None:
+    source = f"""
+import asyncio, logging, sys, hedgerow
+logging.disable()
+async def leave(*_):
+    sys.exit(3)
+async def main():
+    async with hedgerow.attach_async(sys.argv[1], on_broadcast=leave, timeout=600) as node:
+        {start}
+        await node.wait_closed()
+asyncio.run(main())
+"""
+    with program(sys.executable, source, server.url) as child:
+        assert child.end()[0] == 3
 
-    async def leave(context: object, *_: object) -> None:
-        exits.append(context)
-        sys.exit(3)
 
-    async def main() -> None:
-        async with hedgerow.attach_async(server.url, on_send=leave, timeout=LONG) as node:
-            await node.while_locked("exits", leave, lease=LONG)
-            await eventually(lambda: len(exits) >= 2)
-            with raises("handler_failed", "SystemExit: 3"):
-                await node.send("x")
-            await node.schedule("asyncio", "0 0 1 1 *", leave)
-            await node.run_schedule("asyncio")
-            await eventually(lambda: cluster.runs("asyncio")[0].outcome)
-
+def test_sys_exit_fails_a_job_with_threads(server: Node) -> None:
     with connect(server.url) as cluster:
-        asyncio.run(main())
         cluster.schedule("threads", "0 0 1 1 *", lambda _: sys.exit(3))
         cluster.run_schedule("threads")
         until(lambda: cluster.runs("threads")[0].outcome)
-        assert [cluster.runs(name)[0].error for name in ("asyncio", "threads")] == ["SystemExit: 3"] * 2
+        assert cluster.runs("threads")[0].error == "RuntimeError: the function raised SystemExit: 3"
 
 
 HANDLERS = """

@@ -11,7 +11,6 @@ from typing import ParamSpec, TypeVar
 
 from ._errors import HedgerowError, closed_error
 from ._log import logger
-from ._program_exit import ends_program
 from ._signal import Signal, interrupted_by, signals_set_by
 from ._timers import wait_all
 
@@ -127,9 +126,9 @@ class Callback:
         try:
             if not self._stop.is_set() and inspect.isawaitable(result := function()):
                 await result
+        except (KeyboardInterrupt, SystemExit):  # they end the loop, as in any task of asyncio
+            raise
         except BaseException as error:
-            if ends_program(error):
-                raise
             return None if isinstance(error, asyncio.CancelledError) and self._stop.is_set() else error
         return None
 

@@ -171,7 +171,7 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
     error = await ended
     if error is None:
         return
-    if isinstance(error, Exception | SystemExit) and not isinstance(error, StopIteration) and not ends_program(error):
+    if isinstance(error, Exception) and not isinstance(error, StopIteration):
         raise error
     # A coroutine cannot raise StopIteration, and the others would cancel the task or end the client's loop.
     raise RuntimeError(f"the function raised {message_of(error)}") from error

@@ -8,10 +8,10 @@ from types import FrameType
 
 
 def ends_program(error: BaseException) -> bool:
-    """Whether an exception of a task, job, handler or observer must end the program, instead of failing that function.
+    """Whether an exception of a blocking task, job, handler or observer must end the program, instead of failing it.
 
-    A function's own `sys.exit()` only fails it, as it would only end a thread. But with asyncio and gevent such
-    functions run on the main thread, where Ctrl-C and a signal handler's `sys.exit()` can interrupt them.
+    A function's own `sys.exit()` only fails it, as it would only end a thread. But with gevent such functions run on
+    the main thread, where Ctrl-C and a signal handler's `sys.exit()` can interrupt them.
     """
     if isinstance(error, SystemExit):
         frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))

@@ -19,8 +19,6 @@ from .thread_pool import ThreadPool
 
 OnEnd = Callable[[object, BaseException | None], None]
 """Called on the loop, with a function's result or error."""
-_Ending = tuple[object, BaseException | None]
-"""A function's result and error."""
 
 
 class NoThreadError(Exception):
@@ -43,21 +41,17 @@ class TaskRunner:
         return signal
 
     def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
-        async def call() -> _Ending:
-            try:
-                result = function()
-                return await result if inspect.isawaitable(result) else result, None
-            except SystemExit as error:  # as a task's exception it would end the loop
-                if ends_program(error):
-                    raise
-                return None, error
+        async def call() -> object:
+            result = function()
+            return await result if inspect.isawaitable(result) else result
 
-        def end(task: asyncio.Task[_Ending]) -> None:
+        def end(task: asyncio.Task[object]) -> None:
             try:
-                ending = task.result()
+                result = task.result()
             except BaseException as error:
-                ending = None, error
-            on_end(*ending)
+                on_end(None, error)
+            else:
+                on_end(result, None)
 
         task = asyncio.create_task(call())
         task.add_done_callback(end)

@@ -167,6 +167,85 @@ with hedgerow.connect(url, **options) as cluster:
         assert (code, output.splitlines()[-1]) == (1, "ZeroDivisionError: division by zero")
 
 
+CANCEL_ALL = "loop.add_signal_handler(signal.SIGTERM, lambda: [task.cancel() for task in asyncio.all_tasks()])"
+
+
+@pytest.mark.parametrize(
+    ("handler", "block"),
+    [
+        pytest.param(CANCEL_ALL, "cluster", id="cancels-with"),
+        pytest.param(CANCEL_ALL, "contextlib.nullcontext()", id="cancels"),
+        pytest.param("signal.signal(signal.SIGTERM, lambda *_: sys.exit())", "contextlib.nullcontext()", id="exits"),
+    ],
+)
+def test_the_close_outlasts_a_handler_that_ends_all_tasks(
+    node: Node, cluster: hedgerow.Cluster, name: str, handler: str, block: str
+) -> None:
+    source = f"""
+import contextlib
+async def main():
+    loop = asyncio.get_running_loop()
+    {handler}
+    cluster = hedgerow.connect_async(url, **options)
+    async with {block}:
+        await cluster.put(name, "x", ephemeral=True)
+        signal.raise_signal(signal.SIGTERM)
+        await asyncio.sleep(600)
+with contextlib.suppress(asyncio.CancelledError):
+    asyncio.run(main())
+"""
+    with program(sys.executable, PRELUDE + source, node.url, name) as child:
+        assert child.end() == (0, "")
+    until(lambda: cluster.get(name) is None)
+
+
+@pytest.mark.parametrize(
+    ("failure", "code"),
+    [
+        ("raise hedgerow.HedgerowError('claim_lost', 'the lock is lost: not renewed in time')", "claim_lost"),
+        ("later = hedgerow.connect(url); later.close(); later.get('k')", "stopped"),
+    ],
+)
+def test_an_error_that_the_signal_has_not_caused_is_printed(failure: str, code: str) -> None:
+    source = f"""
+signal.signal(signal.SIGTERM, lambda *_: None)
+cluster = hedgerow.connect(url, **options)
+signal.raise_signal(signal.SIGTERM)
+cluster.wait_closed()
+{failure}
+"""
+    with program(sys.executable, PRELUDE + source, f"http://127.0.0.1:{free_port()}", "") as child:
+        status, output = child.end()
+        assert (status, output.endswith(f"({code})\n")) == (1, True)
+
+
+def test_a_forked_child_closes_only_a_client_that_it_has_called(node: Node) -> None:
+    source = """
+import os
+def print_status(work):
+    if (child := os.fork()) == 0:
+        work()
+        os._exit(0)
+    print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+def terminate():
+    signal.raise_signal(signal.SIGTERM)
+async def call_and_terminate(cluster):
+    await cluster.get("k")
+    terminate()
+    await cluster.wait_closed()
+async def main():
+    async with hedgerow.connect_async(url, **options) as cluster:
+        print_status(terminate)
+        print_status(lambda: asyncio.run(call_and_terminate(cluster)))
+with hedgerow.connect(url, **options) as cluster:
+    print_status(terminate)
+    print_status(lambda: (cluster.get("k"), terminate(), cluster.wait_closed()))
+asyncio.run(main())
+"""
+    with program(sys.executable, PRELUDE + source, node.url, "") as child:
+        assert child.end() == (0, "-15\n0\n-15\n0\n")
+
+
 def test_a_signal_detaches_a_program_without_wait_closed(tmp_path: Path) -> None:
     source = """
 node = hedgerow.attach(url, **options)

@@ -2,6 +2,7 @@
 
 import builtins
 import copy
+import inspect
 import pickle
 import re
 from collections.abc import Callable
@@ -36,6 +37,11 @@ def test_a_copy_keeps_class_and_fields(
     error = duplicate(HedgerowError(code, "why", current="7", key="k", retry_delay=2))
     assert type(error) is kind
     assert (str(error), error.current, error.key, error.retry_delay) == (f"why ({code})", "7", "k", 2)
+
+
+def test_the_signature_has_the_parameters_of_the_constructor() -> None:
+    for kind in HedgerowError, ConflictError:
+        assert list(inspect.signature(kind).parameters) == ["code", "message", "current", "key", "retry_delay"]
 
 
 def test_a_subclass_of_the_program_keeps_its_class_and_its_constructor() -> None:

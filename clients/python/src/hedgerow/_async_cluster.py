@@ -23,7 +23,7 @@ from ._callbacks import with_blocking_warning
 from ._calls import Calls
 from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims
-from ._close_on_signal import ClosingClient, add_async_client, remove_client
+from ._close_on_signal import ClosingClient, add_async_client, remove_client, show_interruptions
 from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
 from ._errors import FencedError, HedgerowError
@@ -77,7 +77,8 @@ def connect_async(
 ) -> "AsyncCluster":
     """Returns a client for one event loop. The options and errors are those of `connect`.
 
-    With `close_on_signal`, call it in a coroutine of the client's loop.
+    With `close_on_signal`, call it in a coroutine of the client's loop. `sys.exit()` in a task, job, handler or
+    observer ends the loop, as in any task of asyncio.
 
     Example:
         async with hedgerow.connect_async("http://127.0.0.1:9090") as cluster:
@@ -116,6 +117,7 @@ class AsyncCluster:
         self._closing: asyncio.Task[None] | None = None
         self._signalled: ClosingClient | None = None
         """Set with `close_on_signal`."""
+        show_interruptions()
 
     async def __aenter__(self) -> Self:
         return self
@@ -539,10 +541,13 @@ class AsyncCluster:
         Example:
             await cluster.close()
         """
-        await asyncio.shield(await self._start_close())
+        while True:
+            await asyncio.wait([closing := await self._start_close()])
+            if not (closing.cancelled() and closing.cancelling()):  # else the program has canceled all tasks
+                return closing.result()
 
     async def _start_close(self) -> asyncio.Task[None]:
-        if self._closing is None:
+        if self._closing is None or self._closing.cancelled():
             self._closing = asyncio.create_task(self._close())
         return self._closing
 
@@ -557,7 +562,7 @@ class AsyncCluster:
             remove_client(self._signalled)
 
     def _close_on_signal(self) -> None:
-        self._signalled = add_async_client(self.close, self._close, lambda: self._schedules.longest_grace)
+        self._signalled = add_async_client(self.close, lambda: self._schedules.longest_grace, self._calls.has_called)
 
     @asynccontextmanager
     async def _holding(self, claim: Claim) -> AsyncIterator[Claim]:

@@ -137,6 +137,9 @@ class Calls:
         finally:
             self._in_progress.discard(call)
 
+    def has_called(self) -> bool:
+        return any(connection.has_called for connection in self._connections)
+
     def timeout_of(self, given: Seconds | None) -> float:
         return self.timeout if given is None else seconds_of("timeout", given, maximum=MAX_DURATION)
 

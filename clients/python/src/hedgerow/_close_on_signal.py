@@ -13,20 +13,18 @@ import threading
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from types import FrameType, TracebackType
 from typing import Literal, NoReturn
 
 from ._clock import now
-from ._errors import ClaimLostError, StoppedError
+from ._errors import CLIENT_CLOSED, ClaimLostError, StoppedError
 from ._fork import is_forked
 from ._log import logger
 from ._threads import hide_in_greenlets, start_native_thread, work_starter
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
-_INTERRUPTIONS = (StoppedError, ClaimLostError)
-"""The errors of the calls and `with` blocks that a close interrupts."""
 
 _EXIT_TIMEOUT = 8
 """Seconds from the signal until the process ends in any case, beyond its jobs' grace. Docker kills it after 10."""
@@ -46,42 +44,65 @@ class ClosingClient:
     """Called in the signal handler, so it must not wait."""
     longest_grace: Callable[[], float]
     """Returns the seconds for which the client's jobs may delay its close."""
+    has_called: Callable[[], bool]
+    creator: int = field(default_factory=os.getpid)
+
+    @property
+    def is_of_this_process(self) -> bool:
+        """A forked child inherits its parent's clients, and may never use them."""
+        return self.creator == os.getpid() or self.has_called()
 
 
 _open_clients: set[ClosingClient] = set()
 _exit: "_ProcessExit | None" = None
 """None until a signal arrives for which the program has no handler of its own."""
+_hides_interruptions = False
+"""True from a signal until the program shows by a new client that it continues."""
 
 
-def add_blocking_client(close: Callable[[], None], longest_grace: Callable[[], float]) -> ClosingClient:
+def add_blocking_client(
+    close: Callable[[], None], longest_grace: Callable[[], float], has_called: Callable[[], bool]
+) -> ClosingClient:
     """A signal runs `close` on a new thread."""
-    return _add_client(ClosingClient(lambda: work_starter()(close), longest_grace))
+    return _add_client(ClosingClient(lambda: work_starter()(close), longest_grace, has_called))
 
 
 def add_async_client(
-    close: Callable[[], Awaitable[None]], close_again: Callable[[], Awaitable[None]], longest_grace: Callable[[], float]
+    close: Callable[[], Awaitable[None]], longest_grace: Callable[[], float], has_called: Callable[[], bool]
 ) -> ClosingClient:
-    """A signal runs `close` on the loop that runs now. `close_again` repeats its steps after their cancellation."""
-
-    async def close_completely() -> None:
-        try:
-            await close()
-        except asyncio.CancelledError:  # the main coroutine has ended first, and `asyncio.run` cancels all tasks
-            await close_again()
-            raise
+    """A signal runs `close` on the loop that runs now, or in a forked child on the child's loop."""
 
     def start_close() -> None:
-        if loop.is_running():
-            asyncio.run_coroutine_threadsafe(close_completely(), loop)
+        loop = creator_loop if client.creator == os.getpid() else asyncio._get_running_loop()
+        if loop is not None and loop.is_running():
+            _start_close_task(close, loop)
         else:
             remove_client(client)
 
     try:
-        loop = asyncio.get_running_loop()
+        creator_loop = asyncio.get_running_loop()
     except RuntimeError:
         raise RuntimeError("close_on_signal needs the client's loop: create the client in a coroutine") from None
-    client = ClosingClient(start_close, longest_grace)
+    client = ClosingClient(start_close, longest_grace, has_called)
     return _add_client(client)
+
+
+def _start_close_task(close: Callable[[], Awaitable[None]], loop: asyncio.AbstractEventLoop) -> None:
+    """The task outlasts cancellations: a program's handler may cancel all tasks, and the end of `asyncio.run` does.
+
+    It exists before that handler can call `sys.exit()`, since `asyncio.run` waits only for existing tasks.
+    """
+
+    async def close_completely() -> None:
+        while True:
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(0)
+                return await close()
+
+    closing = close_completely()
+    closing.send(None)  # runs it up to the sleep, since a coroutine that has not begun cannot catch a cancellation
+    asyncio.Task(closing, loop=loop)
+    loop.call_soon_threadsafe(lambda: None)  # wakes the loop
 
 
 def _add_client(client: ClosingClient) -> ClosingClient:
@@ -118,7 +139,7 @@ class _Handler:
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         global _exit
-        if is_forked() or (not _open_clients and _exit is None):
+        if is_forked() or (not _own_clients() and _exit is None):
             self._call_previous(number, frame)
         elif self._has_own_handler(number):
             _close_clients()
@@ -148,9 +169,15 @@ def _is_default(handler: object) -> bool:
     return handler in (signal.SIG_DFL, signal.default_int_handler) or isinstance(owner, asyncio.Runner)
 
 
+def _own_clients() -> list[ClosingClient]:
+    return [client for client in _open_clients.copy() if client.is_of_this_process]
+
+
 def _close_clients() -> list[ClosingClient]:
-    _hide_interruptions()
-    clients = list(_open_clients)
+    global _hides_interruptions
+    _hides_interruptions = True
+    _install_error_hooks()
+    clients = _own_clients()
     for client in clients:
         client.start_close()
     return clients
@@ -203,9 +230,15 @@ def _exit_main_thread() -> None:
     loop.call_soon_threadsafe(sys.exit)  # raised inside a task, it would be logged as that task's error
 
 
+def show_interruptions() -> None:
+    """Called for each new client. Unless the process is ending, the signal explains no further errors."""
+    global _hides_interruptions
+    _hides_interruptions = _exit is not None
+
+
 @cache
-def _hide_interruptions() -> None:
-    """From now on, an uncaught error of the close ends the program, a thread or a task without a stack trace."""
+def _install_error_hooks() -> None:
+    """An uncaught error of the close then ends the program, a thread or a task without a stack trace."""
     main_hook, thread_hook = sys.excepthook, threading.excepthook
 
     def on_main_error(kind: type[BaseException], error: BaseException, stack: TracebackType | None) -> None:
@@ -219,7 +252,7 @@ def _hide_interruptions() -> None:
 
     sys.excepthook, threading.excepthook = on_main_error, on_thread_error
     logging.getLogger("asyncio").addFilter(_is_no_interruption)
-    hide_in_greenlets(_INTERRUPTIONS)
+    hide_in_greenlets(_is_interruption)
 
 
 def _is_no_interruption(record: logging.LogRecord) -> bool:
@@ -229,4 +262,4 @@ def _is_no_interruption(record: logging.LogRecord) -> bool:
 def _is_interruption(error: BaseException | None) -> bool:
     if isinstance(error, BaseExceptionGroup):  # as from a TaskGroup
         return all(map(_is_interruption, error.exceptions))
-    return isinstance(error, _INTERRUPTIONS)
+    return _hides_interruptions and isinstance(error, StoppedError | ClaimLostError) and CLIENT_CLOSED in error.message

@@ -83,7 +83,7 @@ def connect(
             interrupts. A program that still runs a second after the close gets `SystemExit`. A second signal, or 8
             seconds and the jobs' `grace`, end the process by force. An earlier handler of the program is called too,
             and must end the process itself. A later handler replaces the option. Raises `RuntimeError` on another
-            thread than the main thread.
+            thread than the main thread. In a forked child, the option applies from the child's first call.
     """
     check_type(bool, close_on_signal=close_on_signal)
     if on_ephemeral_lost is not None:
@@ -159,7 +159,9 @@ class Cluster:
         self._signalled: ClosingClient | None = None
         """Set with `close_on_signal`."""
         if close_on_signal:
-            self._signalled = add_blocking_client(self._close, lambda: cluster._schedules.longest_grace)
+            self._signalled = add_blocking_client(
+                self._close, lambda: cluster._schedules.longest_grace, self._calls.has_called
+            )
         atexit.register(self._close)
 
     def __enter__(self) -> Self:

@@ -150,6 +150,10 @@ class Connection:
         if self._service is not None:
             await self._service.close()
 
+    @property
+    def has_called(self) -> bool:
+        return self._service is not None
+
     def _open(self) -> Service:
         """The first call creates the transport, since a fork would lose the threads that it starts."""
         check_process()

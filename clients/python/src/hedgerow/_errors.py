@@ -1,5 +1,6 @@
 """The error of all calls, with a subclass for each code."""
 
+from functools import update_wrapper
 from typing import Any, Literal, Self, cast
 
 ErrorCode = Literal[
@@ -40,6 +41,9 @@ ErrorCode = Literal[
 ]
 """The codes of docs/reference/errors.md. At run time a newer node may send another code."""
 
+CLIENT_CLOSED = "the client is closed"
+"""In the message of each `stopped` and `claim_lost` that a client's own close causes."""
+
 
 class HedgerowError(Exception):
     """A failed call. Catch the subclass of its code, or compare `code`. A newer node's unknown code has no subclass.
@@ -74,6 +78,9 @@ class HedgerowError(Exception):
         """For `conflict`: the key whose condition failed."""
         self.retry_delay = retry_delay
         """Minimum seconds before a repeated call can succeed."""
+
+    # `inspect.signature` reads `__new__`, which must accept the arguments of a program's subclass.
+    update_wrapper(__new__, __init__, assigned=())
 
     def __str__(self) -> str:
         return f"{self.message} ({self.code})"
@@ -270,4 +277,4 @@ def message_of(error: BaseException) -> str:
 
 
 def closed_error() -> HedgerowError:
-    return HedgerowError("stopped", "the client is closed: connect again")
+    return HedgerowError("stopped", f"{CLIENT_CLOSED}: connect again")

@@ -61,10 +61,18 @@ def keep_hub_running() -> Callable[[], object]:
     return cast(Callable[[], object], watcher.stop)
 
 
-def hide_in_greenlets(errors: tuple[type[BaseException], ...]) -> None:
-    """Keeps gevent from printing these errors when they end a greenlet."""
-    if (gevent := _gevent()) is not None:
-        gevent.get_hub().NOT_ERROR += errors
+def hide_in_greenlets(is_hidden: Callable[[BaseException], bool]) -> None:
+    """Keeps gevent from printing such errors when they end a greenlet."""
+    if (gevent := _gevent()) is None:
+        return
+    hub = gevent.get_hub()
+    print_exception = hub.print_exception
+
+    def print_unless_hidden(context: object, kind: object, error: BaseException, stack: object) -> None:
+        if not is_hidden(error):
+            print_exception(context, kind, error, stack)
+
+    hub.print_exception = print_unless_hidden
 
 
 class Latch:

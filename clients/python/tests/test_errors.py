@@ -60,3 +60,9 @@ def test_errors_of_the_node_and_of_the_client_have_their_subclass(cluster: hedge
     cluster.close()
     with pytest.raises(hedgerow.StoppedError):
         cluster.get("subclass")
+
+
+def test_a_permit_as_a_fence_is_refused_with_the_reason(cluster: hedgerow.Cluster) -> None:
+    refusal = "fence is Permit: .* broadcasts and permits have no fence"
+    with cluster.semaphore("no-fence", 1) as permit, pytest.raises(TypeError, match=refusal):
+        cluster.put("no-fence", "x", fence=permit)  # type: ignore[arg-type]

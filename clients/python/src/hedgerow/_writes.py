@@ -43,7 +43,8 @@ class Write(Generic[_Response_co]):
         self.request.direct_write = direct_write
         if fence is not None:
             if not all(isinstance(getattr(fence, field, None), str) for field in ("name", "token")):
-                raise TypeError(f"fence is {type(fence).__name__}: pass the value of `with cluster.lock(...) as held`")
+                fix = "pass the value of `with cluster.lock(...) as held`, since broadcasts and permits have no fence"
+                raise TypeError(f"fence is {type(fence).__name__}: {fix}")
             self.request.fence = pb.Fence(name=fence.name, token=fence.token)
 
 

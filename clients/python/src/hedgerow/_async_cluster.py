@@ -3,7 +3,6 @@
 import asyncio
 import builtins
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
-from contextlib import asynccontextmanager
 from typing import Self
 from zoneinfo import ZoneInfo
 
@@ -21,7 +20,6 @@ from ._arguments import (
 from ._broadcast import collect_replies
 from ._callbacks import with_blocking_warning
 from ._calls import Calls
-from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims
 from ._close_on_signal import ClosingClient, add_async_client, remove_client, show_interruptions
 from ._connection import Connection, File, Method, Token
@@ -342,8 +340,12 @@ class AsyncCluster:
             async with cluster.lock("orders") as held:
                 await cluster.put("orders", "42", fence=held)
         """
-        async with self._holding(await self._claims.lock(name, lease, label, timeout)) as claim:
+        claim = await self._claims.lock(name, lease, label, timeout)
+        try:  # not in a second generator: a loop that ends closes all generators at once, and nested ones then fail
             yield Held[asyncio.Event](name, claim.id, claim.lost)
+            claim.lost.raise_if_set()
+        finally:
+            await self._claims.release(claim)
 
     @async_single_use
     async def semaphore(
@@ -357,8 +359,12 @@ class AsyncCluster:
             async with cluster.semaphore("exports", 3) as permit:
                 await export(stop=permit.lost)
         """
-        async with self._holding(await self._claims.permit(name, limit, owner, timeout)) as claim:
+        claim = await self._claims.permit(name, limit, owner, timeout)
+        try:
             yield Permit[asyncio.Event](name, claim.id, claim.lost)
+            claim.lost.raise_if_set()
+        finally:
+            await self._claims.release(claim)
 
     async def while_locked(
         self,
@@ -563,14 +569,6 @@ class AsyncCluster:
 
     def _close_on_signal(self) -> None:
         self._signalled = add_async_client(self.close, lambda: self._schedules.longest_grace, self._calls.has_called)
-
-    @asynccontextmanager
-    async def _holding(self, claim: Claim) -> AsyncIterator[Claim]:
-        try:
-            yield claim
-            claim.lost.raise_if_set()
-        finally:
-            await self._claims.release(claim)
 
     async def _read(
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None

@@ -91,7 +91,7 @@ def test_work_gets_its_signal_and_its_time(
     with program(sys.executable, source, node.url, name) as child:
         assert child.readline() == "ready\n"
         child.signal(signalled)
-        assert child.end() == (0, "")
+        assert child.end() == (128 + signalled, "")  # the end of the block has raised `claim_lost`
     assert cluster.get(f"{name}/last") is not None
     with cluster.lock(name, lease=LONG, timeout=0):
         until(lambda: cluster.get(name) is None)
@@ -111,8 +111,28 @@ def test_a_program_that_waits_for_something_else_gets_system_exit(
     with program(sys.executable, source, node.url, name) as child:
         assert child.readline() == "ready\n"
         child.signal(signal.SIGTERM)
-        assert child.end() == (0, "finally\n")
+        assert child.end() == (128 + signal.SIGTERM, "finally\n")
     until(lambda: cluster.keys(name) == [])
+
+
+def test_blocks_that_outlast_the_close_end_without_a_stack_trace(node: Node, name: str) -> None:
+    source = """
+import atexit, contextlib
+times._OWN_EXIT_TIMEOUT = _claims.WORK_CLOSE_TIMEOUT = 0
+atexit.register(print, "atexit")
+with hedgerow.connect(url, **options) as cluster, contextlib.ExitStack() as blocks:
+    for number in range(4):  # a loop that ends closes their generators in any order
+        blocks.enter_context(cluster.lock(f"{name}/{number}", lease=600))
+        blocks.enter_context(cluster.semaphore(name, 4))
+    print("ready")
+    time.sleep(600)
+"""
+    with program(sys.executable, PRELUDE + source, node.url, name) as child:
+        assert child.readline() == "ready\n"
+        child.signal(signal.SIGINT)
+        code, output = child.end()
+    assert [line for line in output.splitlines() if "left to expire" not in line] == ["atexit"]
+    assert code == 128 + signal.SIGINT
 
 
 @pytest.mark.parametrize("end", ["time", "second signal"])

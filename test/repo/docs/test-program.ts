@@ -1,6 +1,7 @@
 // Runs a program of the manual in each of its languages, against a real node.
 import { expect, test } from "bun:test";
 import { mkdir, mkdtemp, symlink, writeFile } from "node:fs/promises";
+import { constants } from "node:os";
 import { join } from "node:path";
 import { type Hedgerow, type HedgerowOptions, silentLogger } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
@@ -109,11 +110,16 @@ export class ProgramTest {
     return program.stdout;
   }
 
-  /** Sends the signal, and expects exit code 0 and nothing on stderr. The library and the client for Node stop, and then let the signal end the program. */
+  /**
+   * Sends the signal, and expects exit code 0 and nothing on stderr. The library and the client for Node stop, and then let the signal
+   * end the program. A Python program that the close cuts short exits with 128 plus the signal's number.
+   */
   async stop(program: Process, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     program.child.kill(signal);
     const end = (await program.ended()) ?? program.child.signalCode;
-    const hasStopped = ["js", "ts"].includes(this.language) && end === signal;
+    const hasStopped =
+      (["js", "ts"].includes(this.language) && end === signal) ||
+      (this.language === "python" && end === 128 + constants.signals[signal]);
     expect([hasStopped ? 0 : end, program.stderr]).toEqual([0, ""]);
   }
 

@@ -58,6 +58,8 @@ _exit: "_ProcessExit | None" = None
 """None until a signal arrives for which the program has no handler of its own."""
 _hides_interruptions = False
 """True from a signal until the program shows by a new client that it continues."""
+_interrupted_status = 0
+"""The exit status of a program that the close cuts short: 128 plus the signal's number, as a shell reports it."""
 
 
 def add_blocking_client(
@@ -142,12 +144,12 @@ class _Handler:
         if is_forked() or (not _own_clients() and _exit is None):
             self._call_previous(number, frame)
         elif self._has_own_handler(number):
-            _close_clients()
+            _close_clients(number)
             if callable(self.previous) and not _is_default(self.previous):
                 self.previous(number, frame)
         elif _exit is None:
             _exit = _ProcessExit(number)
-            _exit.start(_close_clients())
+            _exit.start(_close_clients(number))
         else:
             _exit.on_further_signal()
 
@@ -173,9 +175,10 @@ def _own_clients() -> list[ClosingClient]:
     return [client for client in _open_clients.copy() if client.is_of_this_process]
 
 
-def _close_clients() -> list[ClosingClient]:
-    global _hides_interruptions
+def _close_clients(number: int) -> list[ClosingClient]:
+    global _hides_interruptions, _interrupted_status
     _hides_interruptions = True
+    _interrupted_status = 128 + number
     _install_error_hooks()
     clients = _own_clients()
     for client in clients:
@@ -219,15 +222,15 @@ class _ProcessExit:
         try:
             sys.stdout.flush()
         finally:
-            os._exit(128 + self._number)
+            os._exit(_interrupted_status)
 
 
 def _exit_main_thread() -> None:
     if not threading.main_thread().is_alive():
         return  # the program has ended, and Python waits for its threads or runs its exit functions
     if (loop := asyncio._get_running_loop()) is None:
-        sys.exit()
-    loop.call_soon_threadsafe(sys.exit)  # raised inside a task, it would be logged as that task's error
+        sys.exit(_interrupted_status)
+    loop.call_soon_threadsafe(sys.exit, _interrupted_status)  # inside a task, it would be logged as that task's error
 
 
 def show_interruptions() -> None:
@@ -243,7 +246,7 @@ def _install_error_hooks() -> None:
 
     def on_main_error(kind: type[BaseException], error: BaseException, stack: TracebackType | None) -> None:
         if _is_interruption(error):
-            sys.exit()
+            sys.exit(_interrupted_status)
         main_hook(kind, error, stack)
 
     def on_thread_error(failure: threading.ExceptHookArgs) -> None:

@@ -80,10 +80,11 @@ def connect(
         share_requests: Whether concurrent reads, writes, acquisitions and releases share HTTP requests. Each call keeps
             its own timeout and result. With False, a proxy sees each call as its own method.
         close_on_signal: Closes the client at SIGTERM and Ctrl-C, and prints no stack trace for the calls that this
-            interrupts. A program that still runs a second after the close gets `SystemExit`. A second signal, or 8
-            seconds and the jobs' `grace`, end the process by force. An earlier handler of the program is called too,
-            and must end the process itself. A later handler replaces the option. Raises `RuntimeError` on another
-            thread than the main thread. In a forked child, the option applies from the child's first call.
+            interrupts. A program that still runs a second after the close gets `SystemExit`. If that or an interrupted
+            call ends the program, its status is 128 plus the signal's number. A second signal, or 8 seconds and the
+            jobs' `grace`, end the process by force. An earlier handler of the program is called too, and must end the
+            process itself. A later handler replaces the option. Raises `RuntimeError` on another thread than the main
+            thread. In a forked child, the option applies from the child's first call.
     """
     check_type(bool, close_on_signal=close_on_signal)
     if on_ephemeral_lost is not None:

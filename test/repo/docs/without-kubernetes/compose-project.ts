@@ -163,7 +163,7 @@ export class ComposeProject {
         expect(outer.child.exitCode, outer.stderr).toBeNull();
         const processOne = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8");
         process.kill(Number.parseInt(processOne, 10), "SIGTERM");
-        expect(await outer.ended(), outer.stderr).toBe(0);
+        expect(await outer.ended(), outer.stderr).toBe(143); // the close cuts `serve_forever` short
         return outer.stdout + outer.stderr;
       },
     };

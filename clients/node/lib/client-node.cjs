@@ -452,7 +452,7 @@ var KINDS = {
   ephemeral: YES_NO,
   expiryMs: MILLISECONDS,
   fence: [
-    "{ name, token } of a held lock, two strings",
+    "{ name, token } of a held lock, two strings; permits and broadcasts have no fence",
     (given) => isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token"))
   ],
   fromId: TEXT,
@@ -3471,67 +3471,67 @@ function interruptedError(what, reason) {
 
 // src/client/transport/retry-rules.ts
 var IDEMPOTENCY = {
-  status: "none",
+  status: "read",
   put: "by id",
   transact: "by id",
   delete: "by id",
   purge: "by id",
-  get: "none",
-  keys: "none",
-  list: "none",
-  owner: "none",
-  watchLog: "none",
-  watchPrefix: "none",
-  watchMembers: "none",
-  spillRead: "none",
-  spillStats: "none",
-  claims: "none",
-  shards: "none",
-  schedules: "none",
-  scheduleRuns: "none",
-  keepHold: "same",
-  acquireLock: "same",
-  releaseLock: "same",
-  acquireSemaphore: "same",
-  releaseSemaphore: "same",
-  cancelWait: "same",
-  acquireRun: "same",
-  renewRun: "same",
-  finishRun: "same",
-  pauseSchedule: "same",
-  resumeSchedule: "same",
-  runSchedule: "twice",
-  deleteSchedule: "twice",
-  revokeLock: "twice",
-  revokePermit: "twice",
-  stepDown: "twice",
-  send: "twice",
-  sendToOwner: "twice",
-  broadcast: "twice",
-  streamToLeader: "twice",
-  streamBroadcast: "twice",
-  holdLock: "twice",
-  holdSemaphore: "twice",
-  spillWrite: "twice",
-  spillClose: "twice",
-  batchReads: "none",
-  batchWrites: "twice",
-  batchClaims: "twice",
-  attach: "none",
-  renewAttachment: "twice",
-  watchAttachment: "twice",
-  finishDeliveries: "none",
-  detach: "none",
-  lookUpSharder: "none"
+  get: "read",
+  keys: "read",
+  list: "read",
+  owner: "read",
+  watchLog: "read",
+  watchPrefix: "read",
+  watchMembers: "read",
+  spillRead: "read",
+  spillStats: "read",
+  claims: "read",
+  shards: "read",
+  schedules: "read",
+  scheduleRuns: "read",
+  keepHold: "idempotent",
+  acquireLock: "idempotent",
+  releaseLock: "idempotent",
+  acquireSemaphore: "idempotent",
+  releaseSemaphore: "idempotent",
+  cancelWait: "idempotent",
+  acquireRun: "idempotent",
+  renewRun: "idempotent",
+  finishRun: "idempotent",
+  pauseSchedule: "idempotent",
+  resumeSchedule: "idempotent",
+  runSchedule: "at most once",
+  deleteSchedule: "at most once",
+  revokeLock: "at most once",
+  revokePermit: "at most once",
+  stepDown: "at most once",
+  send: "at most once",
+  sendToOwner: "at most once",
+  broadcast: "at most once",
+  streamToLeader: "at most once",
+  streamBroadcast: "at most once",
+  holdLock: "at most once",
+  holdSemaphore: "at most once",
+  spillWrite: "at most once",
+  spillClose: "at most once",
+  batchReads: "read",
+  batchWrites: "at most once",
+  batchClaims: "at most once",
+  attach: "read",
+  renewAttachment: "at most once",
+  watchAttachment: "at most once",
+  finishDeliveries: "read",
+  detach: "read",
+  lookUpSharder: "read"
 };
 function idempotencyOf({ parent, localName }, request) {
   if (parent !== HedgerowService)
-    return "twice";
+    return "at most once";
   const idempotency = IDEMPOTENCY[localName];
   if (idempotency !== "by id")
     return idempotency;
   const write = request;
-  return allowsId(write) && write.id !== "" ? "same" : "twice";
+  return allowsId(write) && write.id !== "" ? "idempotent" : "at most once";
 }
 function lacksId(method, request) {
   if (!isWrite(method))
@@ -3553,7 +3553,7 @@ function mayRepeat(error, idempotency) {
     case "overloaded":
       return true;
     default:
-      return isOutcomeUnknownToClient(error) && idempotency !== "twice";
+      return isOutcomeUnknownToClient(error) && idempotency !== "at most once";
   }
 }
 function isUnreadable({ cause }) {
@@ -3571,7 +3571,7 @@ function hasLastingEffect(method, idempotency) {
   const { holdLock, holdSemaphore } = HedgerowService.method;
   if (method === holdLock || method === holdSemaphore)
     return false;
-  return idempotency === "twice" || isWrite(method);
+  return idempotency === "at most once" || isWrite(method);
 }
 function errorAfterUnknownOutcome(last, request) {
   if (isOutcomeUnknownToClient(last) || last.code === "canceled")
@@ -3756,7 +3756,7 @@ function hasNodeResponded(error) {
 function isTemporary(error) {
   if (error.retryDelayMs === NEVER_MS)
     return false;
-  return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");
+  return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "read");
 }
 async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }, onUnreleased) {
   let __stack = [];
@@ -4806,7 +4806,7 @@ class Retrier {
             throw interruptedError(operation.what, error);
           throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
         }
-        hadUnknownOutcome ||= idempotency === "same" && isOutcomeUnknownToClient(error);
+        hadUnknownOutcome ||= idempotency === "idempotent" && isOutcomeUnknownToClient(error);
         this.options.onRetry(error);
         await this.#switchNode(url, error, operation);
         await sleep(clock, pauseMs, operation.signal).catch(() => {});
@@ -4824,7 +4824,7 @@ class Retrier {
   }
   #attemptMs(idempotency, operation, waitMs, maxMs) {
     const remainingMs = operation.remainingMs();
-    if (idempotency === "twice" || this.addresses.urls.length === 1)
+    if (idempotency === "at most once" || this.addresses.urls.length === 1)
       return remainingMs;
     return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
   }
@@ -5187,7 +5187,7 @@ class Calls {
     const operation = this.#begin(method.name, options, Infinity);
     const replayable = Symbol.asyncIterator in requests ? null : requests;
     const retries = replayable === null ? 0 : this.#retrier.retriesOf(operation, defaultRetries);
-    const idempotency = replayable === null ? "twice" : idempotencyOf(method, replayable[0]);
+    const idempotency = replayable === null ? "at most once" : idempotencyOf(method, replayable[0]);
     let url = "";
     const open = async (opened) => {
       url = opened;
@@ -5206,7 +5206,7 @@ class Calls {
         options.onTrailer?.(opened.trailer);
     } catch (error) {
       const failure = operation.ended ?? failureOf(error);
-      if (mayRepeat(failure, "none"))
+      if (mayRepeat(failure, "read"))
         this.#addresses.leave(url);
       const isInterrupted = operation.ended !== null && url !== "";
       throw isInterrupted && hasLastingEffect(method, idempotency) ? interruptedError(operation.what, failure) : failure;
@@ -5238,7 +5238,7 @@ class Calls {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
       this.logTime.update(microsOf(logTime));
     } catch (error) {
-      if (mayRepeat(failureOf(error), "none"))
+      if (mayRepeat(failureOf(error), "read"))
         throw error;
     }
     return this.logTime.validUntil();
@@ -5298,7 +5298,7 @@ async function* streamAcrossNodes(calls, clock, { method, request, failureIn, de
       }
       return;
     } catch (error) {
-      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "none"))
+      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "read"))
         throw error;
       if (clock.now() >= deadline)
         throw error;
@@ -7131,7 +7131,7 @@ class AttachLoop {
   }
 }
 function isTemporary2(error) {
-  return mayRepeat(error, "none") || error.code === "claim_lost";
+  return mayRepeat(error, "read") || error.code === "claim_lost";
 }
 function withOlderReleaseFix(error) {
   if (!(error.cause instanceof UnknownMethod))
@@ -7969,7 +7969,7 @@ class OutageLog {
     this.logger = logger;
   }
   failed(method, error) {
-    const isOutage = mayRepeat(error, "none");
+    const isOutage = mayRepeat(error, "read");
     const kind = isOutage ? "outage" : error.code;
     this.#failing.add(method);
     if (this.#logged.has(kind))

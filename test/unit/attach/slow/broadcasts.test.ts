@@ -76,9 +76,10 @@ test("a broadcast that exceeds the node's limit is a gap for its processes", asy
 });
 
 test("a node that was cut off reports a gap when it is back", async () => {
-  const other = await attachingNode(WITHOUT_STORE);
-  const node = await attachingNode([...WITHOUT_STORE, "--join", other.peer, "--stop-with-stdin"]);
-  const process = await RawProcess.attach(node.url, LISTENER);
+  const node = await attachingNode([...WITHOUT_STORE, "--stop-with-stdin"]);
+  // The first handler changes the node's record. Such news would end a suspicion before the node hears of it.
+  await RawProcess.attach(node.url, LISTENER);
+  const other = await attachingNode([...WITHOUT_STORE, "--join", node.peer]);
   const command = async (line: string) => {
     node.process.child.stdin.write(`${line}\n`);
     await node.process.child.stdin.flush();
@@ -87,7 +88,8 @@ test("a node that was cut off reports a gap when it is back", async () => {
     const { members } = await other.api.status({});
     return members.some((member) => member.address === node.peer && member.state === state);
   };
-  await until(isSeenAs("participant")); // or this news would end the suspicion before the node hears of it
+  await until(isSeenAs("participant"));
+  const process = await RawProcess.attach(node.url, LISTENER);
   await command(NODE_COMMANDS.cutOff);
   await until(isSeenAs("suspect"));
   expect(process.gaps).toBe(0);

@@ -7,7 +7,7 @@ export interface BatchLimits {
   readonly size: number;
 }
 
-/** Limits for batches whose items the caller chooses. */
+/** Limits for batches whose items the caller chooses. All such batches that may start do so in the same turn. */
 export interface BatchChoice<Item> extends Pick<BatchLimits, "pending"> {
   /** Removes the items of the next batch from `waiting`, at least one. `free`: batches that may start, this one included. */
   take(waiting: Item[], free: number): Item[];
@@ -63,8 +63,10 @@ export class TurnBatcher<Item> {
         : this.#waiting.splice(0, limits.size);
     this.#hasUrgent = false;
     this.#pending++;
-    this.#startSoon();
-    await this.run(batch);
+    const ended = this.run(batch);
+    if ("take" in limits) void this.#start();
+    else this.#startSoon();
+    await ended;
     this.#pending--;
     if (this.#hasUrgent) void this.#start();
     else this.#startSoon();

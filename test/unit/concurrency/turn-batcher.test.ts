@@ -66,3 +66,10 @@ test("a caller that chooses the items learns how many batches may start", () => 
   runTurns();
   expect(batches).toEqual([[1, 2, 3], [4, 5], [6]]);
 });
+
+test("chosen batches all start in the same turn", () => {
+  const { batcher, batches } = stepped({ pending: 3, take: (waiting) => waiting.splice(0, 1) });
+  batcher.add(1);
+  batcher.addUrgent(2);
+  expect(batches).toEqual([[1], [2]]);
+});

@@ -16,8 +16,11 @@ import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 
 /** A driver's rounds run one after another. A round mostly waits, for about 50 s. */
 const ROUNDS = LONG ? 4 : 1;
-/** A cluster makes no progress with a fifth of a core, and on a busy machine the gate has less than half a core for this file. */
-const MAX_CLUSTERS = LONG ? 4 : 1;
+/**
+ * A cluster with leases of 2 s makes no progress with two fifths of a slow core. The long run has another file's cluster
+ * beside these, and on a busy machine the gate has less than half a core for this file.
+ */
+const MAX_CLUSTERS = LONG ? 2 : 1;
 /** Includes the wait for the other drivers' rounds. */
 const TIMEOUT_MS = 300_000 * (1 + (4 * ROUNDS) / MAX_CLUSTERS);
 /** Two default timeouts: for the calls that a fault has caught, and for the next ones. */

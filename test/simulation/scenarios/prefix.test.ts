@@ -9,7 +9,7 @@ import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
-import { Story } from "./world.ts";
+import { LEASE_MS, Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
@@ -286,10 +286,15 @@ test("a mirror without its store keeps its entries and says why, and after `expi
   expect([steps, mirror.error]).toEqual([[["p/0000", "p/2499", "p/new"]], null]);
 });
 
-test.each(["follower", "leader"])(
-  "a mirror on a %s that loses its peers and its store is not synced 5 s after a write of the others",
-  (role) => {
-    const [leader, follower, writer] = start();
+// With the long lease the cut-off leader goes on leading, so only its own scans can find the outage.
+test.each([
+  ["follower", LEASE_MS],
+  ["leader", LEASE_MS],
+  ["leader", 30_000],
+])(
+  "a mirror on a %s with a lease of %d ms that loses its peers and its store is not synced 5 s after a write of the others",
+  (role, leaseMs) => {
+    const [leader, follower, writer] = start({ leaseMs });
     const node = role === "leader" ? leader : follower;
     const mirror = story.value(node.core.log.reader.mirror("p/"));
     story.pass(1_000);

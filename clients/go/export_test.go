@@ -53,3 +53,6 @@ func (c *Client) RecordBlock(duration time.Duration) {
 	defer c.blocks.mu.Unlock()
 	c.blocks.blocks = append(c.blocks.blocks, block{duration, time.Now()})
 }
+
+// CurrentURL returns the address that the next call goes to.
+func (c *Client) CurrentURL() string { return c.current.Load().url }

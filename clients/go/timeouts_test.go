@@ -14,7 +14,7 @@ import (
 
 func TestCallWhoseDeadlinePassesInTheQueueIsOverloadedAndStillMatchesTheDeadline(t *testing.T) {
 	simulate(t, func(t *testing.T, node *scriptedNode) {
-		client := must(hedgerow.Connect(hedgerow.Config{Addresses: []string{scriptedURL}}))
+		client := must(hedgerow.Connect(hedgerow.Config{Addresses: []string{scriptedURL, "http://127.0.0.1:1"}}))
 		defer client.Close()
 		client.ReplaceTransport(node)
 		client.TakeSlots(time.Hour)
@@ -25,6 +25,7 @@ func TestCallWhoseDeadlinePassesInTheQueueIsOverloadedAndStillMatchesTheDeadline
 			expectError(t, err, want, "not sent in time")
 		}
 		expect(t, len(node.seen("Put")), 0)
+		expect(t, client.CurrentURL(), scriptedURL) // the node has not failed
 	})
 }
 

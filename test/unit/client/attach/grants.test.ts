@@ -183,6 +183,7 @@ test("runs of a task never overlap, and a task that throws runs again", async ()
   let failures = 0;
   node.process.whileOwner("k", work.task);
   node.process.whileLeader(() => (failures++ === 0 ? Promise.reject(new Error("bug")) : null));
+  await node.pass(0); // the pause of up to 1 s begins with the failure
   await node.pass(1_000);
   expect([failures, node.logged]).toEqual([2, ["task failed"]]);
   await node.grant("2");

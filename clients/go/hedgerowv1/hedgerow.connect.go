@@ -76,6 +76,17 @@ const (
 	// HedgerowServiceWatchPrefixProcedure is the fully-qualified name of the HedgerowService's
 	// WatchPrefix RPC.
 	HedgerowServiceWatchPrefixProcedure = "/hedgerow.v1.HedgerowService/WatchPrefix"
+	// HedgerowServicePublishProcedure is the fully-qualified name of the HedgerowService's Publish RPC.
+	HedgerowServicePublishProcedure = "/hedgerow.v1.HedgerowService/Publish"
+	// HedgerowServiceSubscribeProcedure is the fully-qualified name of the HedgerowService's Subscribe
+	// RPC.
+	HedgerowServiceSubscribeProcedure = "/hedgerow.v1.HedgerowService/Subscribe"
+	// HedgerowServiceWatchFeedProcedure is the fully-qualified name of the HedgerowService's WatchFeed
+	// RPC.
+	HedgerowServiceWatchFeedProcedure = "/hedgerow.v1.HedgerowService/WatchFeed"
+	// HedgerowServiceChangeFeedProcedure is the fully-qualified name of the HedgerowService's
+	// ChangeFeed RPC.
+	HedgerowServiceChangeFeedProcedure = "/hedgerow.v1.HedgerowService/ChangeFeed"
 	// HedgerowServiceHoldLockProcedure is the fully-qualified name of the HedgerowService's HoldLock
 	// RPC.
 	HedgerowServiceHoldLockProcedure = "/hedgerow.v1.HedgerowService/HoldLock"
@@ -262,6 +273,23 @@ type HedgerowServiceClient interface {
 	//
 	// - `expired`: deletions after the cursor may have been erased. Drop your copy, and start again without `cursor`.
 	WatchPrefix(context.Context, *WatchPrefixRequest) (*connect.ServerStreamForClient[WatchPrefixResponse], error)
+	// Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+	// subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+	// request with an unknown outcome.
+	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
+	// Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+	// subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+	// first response as a gap.
+	Subscribe(context.Context, *SubscribeRequest) (*connect.ServerStreamForClient[SubscribeResponse], error)
+	// Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+	// response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+	// again at its position later. If the stream breaks, all its items have ended.
+	WatchFeed(context.Context, *WatchFeedRequest) (*connect.ServerStreamForClient[WatchFeedResponse], error)
+	// Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+	// call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+	//
+	// - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
+	ChangeFeed(context.Context, *ChangeFeedRequest) (*ChangeFeedResponse, error)
 	// For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
 	//
 	// Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
@@ -600,6 +628,30 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("WatchPrefix")),
 			connect.WithClientOptions(opts...),
 		),
+		publish: connect.NewClient[PublishRequest, PublishResponse](
+			httpClient,
+			baseURL+HedgerowServicePublishProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("Publish")),
+			connect.WithClientOptions(opts...),
+		),
+		subscribe: connect.NewClient[SubscribeRequest, SubscribeResponse](
+			httpClient,
+			baseURL+HedgerowServiceSubscribeProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("Subscribe")),
+			connect.WithClientOptions(opts...),
+		),
+		watchFeed: connect.NewClient[WatchFeedRequest, WatchFeedResponse](
+			httpClient,
+			baseURL+HedgerowServiceWatchFeedProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("WatchFeed")),
+			connect.WithClientOptions(opts...),
+		),
+		changeFeed: connect.NewClient[ChangeFeedRequest, ChangeFeedResponse](
+			httpClient,
+			baseURL+HedgerowServiceChangeFeedProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("ChangeFeed")),
+			connect.WithClientOptions(opts...),
+		),
 		holdLock: connect.NewClient[HoldLockRequest, HoldLockResponse](
 			httpClient,
 			baseURL+HedgerowServiceHoldLockProcedure,
@@ -832,6 +884,10 @@ type hedgerowServiceClient struct {
 	watchMembers     *connect.Client[WatchMembersRequest, WatchMembersResponse]
 	watchLog         *connect.Client[WatchLogRequest, WatchLogResponse]
 	watchPrefix      *connect.Client[WatchPrefixRequest, WatchPrefixResponse]
+	publish          *connect.Client[PublishRequest, PublishResponse]
+	subscribe        *connect.Client[SubscribeRequest, SubscribeResponse]
+	watchFeed        *connect.Client[WatchFeedRequest, WatchFeedResponse]
+	changeFeed       *connect.Client[ChangeFeedRequest, ChangeFeedResponse]
 	holdLock         *connect.Client[HoldLockRequest, HoldLockResponse]
 	holdSemaphore    *connect.Client[HoldSemaphoreRequest, HoldSemaphoreResponse]
 	keepHold         *connect.Client[KeepHoldRequest, KeepHoldResponse]
@@ -996,6 +1052,34 @@ func (c *hedgerowServiceClient) WatchLog(ctx context.Context, req *WatchLogReque
 // WatchPrefix calls hedgerow.v1.HedgerowService.WatchPrefix.
 func (c *hedgerowServiceClient) WatchPrefix(ctx context.Context, req *WatchPrefixRequest) (*connect.ServerStreamForClient[WatchPrefixResponse], error) {
 	return c.watchPrefix.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// Publish calls hedgerow.v1.HedgerowService.Publish.
+func (c *hedgerowServiceClient) Publish(ctx context.Context, req *PublishRequest) (*PublishResponse, error) {
+	response, err := c.publish.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Subscribe calls hedgerow.v1.HedgerowService.Subscribe.
+func (c *hedgerowServiceClient) Subscribe(ctx context.Context, req *SubscribeRequest) (*connect.ServerStreamForClient[SubscribeResponse], error) {
+	return c.subscribe.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// WatchFeed calls hedgerow.v1.HedgerowService.WatchFeed.
+func (c *hedgerowServiceClient) WatchFeed(ctx context.Context, req *WatchFeedRequest) (*connect.ServerStreamForClient[WatchFeedResponse], error) {
+	return c.watchFeed.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// ChangeFeed calls hedgerow.v1.HedgerowService.ChangeFeed.
+func (c *hedgerowServiceClient) ChangeFeed(ctx context.Context, req *ChangeFeedRequest) (*ChangeFeedResponse, error) {
+	response, err := c.changeFeed.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
 }
 
 // HoldLock calls hedgerow.v1.HedgerowService.HoldLock.
@@ -1364,6 +1448,23 @@ type HedgerowServiceHandler interface {
 	//
 	// - `expired`: deletions after the cursor may have been erased. Drop your copy, and start again without `cursor`.
 	WatchPrefix(context.Context, *WatchPrefixRequest, *connect.ServerStream[WatchPrefixResponse]) error
+	// Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+	// subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+	// request with an unknown outcome.
+	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
+	// Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+	// subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+	// first response as a gap.
+	Subscribe(context.Context, *SubscribeRequest, *connect.ServerStream[SubscribeResponse]) error
+	// Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+	// response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+	// again at its position later. If the stream breaks, all its items have ended.
+	WatchFeed(context.Context, *WatchFeedRequest, *connect.ServerStream[WatchFeedResponse]) error
+	// Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+	// call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+	//
+	// - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
+	ChangeFeed(context.Context, *ChangeFeedRequest) (*ChangeFeedResponse, error)
 	// For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
 	//
 	// Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
@@ -1698,6 +1799,30 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("WatchPrefix")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServicePublishHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServicePublishProcedure,
+		svc.Publish,
+		connect.WithSchema(hedgerowServiceMethods.ByName("Publish")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceSubscribeHandler := connect.NewServerStreamHandlerSimple(
+		HedgerowServiceSubscribeProcedure,
+		svc.Subscribe,
+		connect.WithSchema(hedgerowServiceMethods.ByName("Subscribe")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceWatchFeedHandler := connect.NewServerStreamHandlerSimple(
+		HedgerowServiceWatchFeedProcedure,
+		svc.WatchFeed,
+		connect.WithSchema(hedgerowServiceMethods.ByName("WatchFeed")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceChangeFeedHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceChangeFeedProcedure,
+		svc.ChangeFeed,
+		connect.WithSchema(hedgerowServiceMethods.ByName("ChangeFeed")),
+		connect.WithHandlerOptions(opts...),
+	)
 	hedgerowServiceHoldLockHandler := connect.NewServerStreamHandlerSimple(
 		HedgerowServiceHoldLockProcedure,
 		svc.HoldLock,
@@ -1944,6 +2069,14 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceWatchLogHandler.ServeHTTP(w, r)
 		case HedgerowServiceWatchPrefixProcedure:
 			hedgerowServiceWatchPrefixHandler.ServeHTTP(w, r)
+		case HedgerowServicePublishProcedure:
+			hedgerowServicePublishHandler.ServeHTTP(w, r)
+		case HedgerowServiceSubscribeProcedure:
+			hedgerowServiceSubscribeHandler.ServeHTTP(w, r)
+		case HedgerowServiceWatchFeedProcedure:
+			hedgerowServiceWatchFeedHandler.ServeHTTP(w, r)
+		case HedgerowServiceChangeFeedProcedure:
+			hedgerowServiceChangeFeedHandler.ServeHTTP(w, r)
 		case HedgerowServiceHoldLockProcedure:
 			hedgerowServiceHoldLockHandler.ServeHTTP(w, r)
 		case HedgerowServiceHoldSemaphoreProcedure:
@@ -2089,6 +2222,22 @@ func (UnimplementedHedgerowServiceHandler) WatchLog(context.Context, *WatchLogRe
 
 func (UnimplementedHedgerowServiceHandler) WatchPrefix(context.Context, *WatchPrefixRequest, *connect.ServerStream[WatchPrefixResponse]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.WatchPrefix is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) Publish(context.Context, *PublishRequest) (*PublishResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.Publish is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) Subscribe(context.Context, *SubscribeRequest, *connect.ServerStream[SubscribeResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.Subscribe is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) WatchFeed(context.Context, *WatchFeedRequest, *connect.ServerStream[WatchFeedResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.WatchFeed is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) ChangeFeed(context.Context, *ChangeFeedRequest) (*ChangeFeedResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.ChangeFeed is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) HoldLock(context.Context, *HoldLockRequest, *connect.ServerStream[HoldLockResponse]) error {

@@ -3875,6 +3875,769 @@ func (x *WatchPrefixResponse) GetElapsed() *durationpb.Duration {
 	return nil
 }
 
+type PublishRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Maximum 1,000 messages, whose topics and data add up to at most 1 MiB.
+	Messages []*TopicMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
+	// A random id of the client, maximum 64 bytes. Subscribers get a publisher's requests in the order of `sequence`, even
+	// if each request goes to another node. Empty: only requests to the same node keep their order.
+	Publisher string `protobuf:"bytes,2,opt,name=publisher,proto3" json:"publisher,omitempty"`
+	// With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
+	// Send one request at a time.
+	Sequence      uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PublishRequest) Reset() {
+	*x = PublishRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PublishRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PublishRequest) ProtoMessage() {}
+
+func (x *PublishRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PublishRequest.ProtoReflect.Descriptor instead.
+func (*PublishRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *PublishRequest) GetMessages() []*TopicMessage {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *PublishRequest) GetPublisher() string {
+	if x != nil {
+		return x.Publisher
+	}
+	return ""
+}
+
+func (x *PublishRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+type TopicMessage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 1,024 bytes.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Maximum 256 KiB.
+	Data          []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicMessage) Reset() {
+	*x = TopicMessage{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicMessage) ProtoMessage() {}
+
+func (x *TopicMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicMessage.ProtoReflect.Descriptor instead.
+func (*TopicMessage) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *TopicMessage) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *TopicMessage) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type PublishResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PublishResponse) Reset() {
+	*x = PublishResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PublishResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PublishResponse) ProtoMessage() {}
+
+func (x *PublishResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
+func (*PublishResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
+}
+
+type SubscribeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Sends an empty response after 8 idle seconds. Set this behind a proxy, which may end idle streams.
+	Heartbeats    bool `protobuf:"varint,2,opt,name=heartbeats,proto3" json:"heartbeats,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscribeRequest) Reset() {
+	*x = SubscribeRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscribeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscribeRequest) ProtoMessage() {}
+
+func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
+func (*SubscribeRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *SubscribeRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *SubscribeRequest) GetHeartbeats() bool {
+	if x != nil {
+		return x.Heartbeats
+	}
+	return false
+}
+
+type SubscribeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether messages before those of this response may be missing.
+	Gap bool `protobuf:"varint,1,opt,name=gap,proto3" json:"gap,omitempty"`
+	// The data of each message. Maximum 1 MiB in all. May be empty.
+	Data          [][]byte `protobuf:"bytes,2,rep,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscribeResponse) Reset() {
+	*x = SubscribeResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscribeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscribeResponse) ProtoMessage() {}
+
+func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscribeResponse.ProtoReflect.Descriptor instead.
+func (*SubscribeResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *SubscribeResponse) GetGap() bool {
+	if x != nil {
+		return x.Gap
+	}
+	return false
+}
+
+func (x *SubscribeResponse) GetData() [][]byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type WatchFeedRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first items, with the limits of `ChangeFeedRequest.add`.
+	Add           []*FeedItem `protobuf:"bytes,1,rep,name=add,proto3" json:"add,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchFeedRequest) Reset() {
+	*x = WatchFeedRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchFeedRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchFeedRequest) ProtoMessage() {}
+
+func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchFeedRequest.ProtoReflect.Descriptor instead.
+func (*WatchFeedRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *WatchFeedRequest) GetAdd() []*FeedItem {
+	if x != nil {
+		return x.Add
+	}
+	return nil
+}
+
+// A response without `event` is a heartbeat for all items. It follows 8 idle seconds.
+type WatchFeedResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The items that get this event. Ignore those that you have removed.
+	Ids []uint32 `protobuf:"varint,1,rep,packed,name=ids,proto3" json:"ids,omitempty"`
+	// Types that are valid to be assigned to Event:
+	//
+	//	*WatchFeedResponse_Feed
+	//	*WatchFeedResponse_Opened
+	//	*WatchFeedResponse_Log
+	//	*WatchFeedResponse_Prefix
+	//	*WatchFeedResponse_Topic
+	//	*WatchFeedResponse_Failure
+	Event         isWatchFeedResponse_Event `protobuf_oneof:"event"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchFeedResponse) Reset() {
+	*x = WatchFeedResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchFeedResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchFeedResponse) ProtoMessage() {}
+
+func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchFeedResponse.ProtoReflect.Descriptor instead.
+func (*WatchFeedResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *WatchFeedResponse) GetIds() []uint32 {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *WatchFeedResponse) GetEvent() isWatchFeedResponse_Event {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+func (x *WatchFeedResponse) GetFeed() string {
+	if x != nil {
+		if x, ok := x.Event.(*WatchFeedResponse_Feed); ok {
+			return x.Feed
+		}
+	}
+	return ""
+}
+
+func (x *WatchFeedResponse) GetOpened() *FeedItemsOpened {
+	if x != nil {
+		if x, ok := x.Event.(*WatchFeedResponse_Opened); ok {
+			return x.Opened
+		}
+	}
+	return nil
+}
+
+func (x *WatchFeedResponse) GetLog() *WatchLogResponse {
+	if x != nil {
+		if x, ok := x.Event.(*WatchFeedResponse_Log); ok {
+			return x.Log
+		}
+	}
+	return nil
+}
+
+func (x *WatchFeedResponse) GetPrefix() *WatchPrefixResponse {
+	if x != nil {
+		if x, ok := x.Event.(*WatchFeedResponse_Prefix); ok {
+			return x.Prefix
+		}
+	}
+	return nil
+}
+
+func (x *WatchFeedResponse) GetTopic() *SubscribeResponse {
+	if x != nil {
+		if x, ok := x.Event.(*WatchFeedResponse_Topic); ok {
+			return x.Topic
+		}
+	}
+	return nil
+}
+
+func (x *WatchFeedResponse) GetFailure() *FeedFailure {
+	if x != nil {
+		if x, ok := x.Event.(*WatchFeedResponse_Failure); ok {
+			return x.Failure
+		}
+	}
+	return nil
+}
+
+type isWatchFeedResponse_Event interface {
+	isWatchFeedResponse_Event()
+}
+
+type WatchFeedResponse_Feed struct {
+	// The id of the feed, in the first response.
+	Feed string `protobuf:"bytes,2,opt,name=feed,proto3,oneof"`
+}
+
+type WatchFeedResponse_Opened struct {
+	// The node has started these items, as the headers of a stream would say. It precedes their responses.
+	Opened *FeedItemsOpened `protobuf:"bytes,3,opt,name=opened,proto3,oneof"`
+}
+
+type WatchFeedResponse_Log struct {
+	Log *WatchLogResponse `protobuf:"bytes,4,opt,name=log,proto3,oneof"`
+}
+
+type WatchFeedResponse_Prefix struct {
+	Prefix *WatchPrefixResponse `protobuf:"bytes,5,opt,name=prefix,proto3,oneof"`
+}
+
+type WatchFeedResponse_Topic struct {
+	Topic *SubscribeResponse `protobuf:"bytes,6,opt,name=topic,proto3,oneof"`
+}
+
+type WatchFeedResponse_Failure struct {
+	// These items have ended, or were refused.
+	Failure *FeedFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof"`
+}
+
+func (*WatchFeedResponse_Feed) isWatchFeedResponse_Event() {}
+
+func (*WatchFeedResponse_Opened) isWatchFeedResponse_Event() {}
+
+func (*WatchFeedResponse_Log) isWatchFeedResponse_Event() {}
+
+func (*WatchFeedResponse_Prefix) isWatchFeedResponse_Event() {}
+
+func (*WatchFeedResponse_Topic) isWatchFeedResponse_Event() {}
+
+func (*WatchFeedResponse_Failure) isWatchFeedResponse_Event() {}
+
+type FeedItemsOpened struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FeedItemsOpened) Reset() {
+	*x = FeedItemsOpened{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FeedItemsOpened) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FeedItemsOpened) ProtoMessage() {}
+
+func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FeedItemsOpened.ProtoReflect.Descriptor instead.
+func (*FeedItemsOpened) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+}
+
+// The error with which an item's own stream would have ended.
+type FeedFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Message       string                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	Detail        *ErrorDetail           `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FeedFailure) Reset() {
+	*x = FeedFailure{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FeedFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FeedFailure) ProtoMessage() {}
+
+func (x *FeedFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FeedFailure.ProtoReflect.Descriptor instead.
+func (*FeedFailure) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *FeedFailure) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *FeedFailure) GetDetail() *ErrorDetail {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
+type FeedItem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Greater than 0, and than all earlier ids of this feed. The node ignores any other item as a repetition.
+	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+	//
+	// Types that are valid to be assigned to Request:
+	//
+	//	*FeedItem_Log
+	//	*FeedItem_Prefix
+	//	*FeedItem_Topic
+	Request       isFeedItem_Request `protobuf_oneof:"request"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FeedItem) Reset() {
+	*x = FeedItem{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FeedItem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FeedItem) ProtoMessage() {}
+
+func (x *FeedItem) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FeedItem.ProtoReflect.Descriptor instead.
+func (*FeedItem) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *FeedItem) GetId() uint32 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *FeedItem) GetRequest() isFeedItem_Request {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *FeedItem) GetLog() *WatchLogRequest {
+	if x != nil {
+		if x, ok := x.Request.(*FeedItem_Log); ok {
+			return x.Log
+		}
+	}
+	return nil
+}
+
+func (x *FeedItem) GetPrefix() *WatchPrefixRequest {
+	if x != nil {
+		if x, ok := x.Request.(*FeedItem_Prefix); ok {
+			return x.Prefix
+		}
+	}
+	return nil
+}
+
+func (x *FeedItem) GetTopic() *SubscribeRequest {
+	if x != nil {
+		if x, ok := x.Request.(*FeedItem_Topic); ok {
+			return x.Topic
+		}
+	}
+	return nil
+}
+
+type isFeedItem_Request interface {
+	isFeedItem_Request()
+}
+
+type FeedItem_Log struct {
+	Log *WatchLogRequest `protobuf:"bytes,2,opt,name=log,proto3,oneof"`
+}
+
+type FeedItem_Prefix struct {
+	Prefix *WatchPrefixRequest `protobuf:"bytes,3,opt,name=prefix,proto3,oneof"`
+}
+
+type FeedItem_Topic struct {
+	Topic *SubscribeRequest `protobuf:"bytes,4,opt,name=topic,proto3,oneof"`
+}
+
+func (*FeedItem_Log) isFeedItem_Request() {}
+
+func (*FeedItem_Prefix) isFeedItem_Request() {}
+
+func (*FeedItem_Topic) isFeedItem_Request() {}
+
+type ChangeFeedRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From the feed's first response.
+	Feed string `protobuf:"bytes,1,opt,name=feed,proto3" json:"feed,omitempty"`
+	// Maximum 1,000 items.
+	Add []*FeedItem `protobuf:"bytes,2,rep,name=add,proto3" json:"add,omitempty"`
+	// Ids of items to end, which the node does before it adds any. Maximum 10,000. Unknown ids are ignored.
+	Remove        []uint32 `protobuf:"varint,3,rep,packed,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeFeedRequest) Reset() {
+	*x = ChangeFeedRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeFeedRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeFeedRequest) ProtoMessage() {}
+
+func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeFeedRequest.ProtoReflect.Descriptor instead.
+func (*ChangeFeedRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *ChangeFeedRequest) GetFeed() string {
+	if x != nil {
+		return x.Feed
+	}
+	return ""
+}
+
+func (x *ChangeFeedRequest) GetAdd() []*FeedItem {
+	if x != nil {
+		return x.Add
+	}
+	return nil
+}
+
+func (x *ChangeFeedRequest) GetRemove() []uint32 {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+type ChangeFeedResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeFeedResponse) Reset() {
+	*x = ChangeFeedResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeFeedResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeFeedResponse) ProtoMessage() {}
+
+func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeFeedResponse.ProtoReflect.Descriptor instead.
+func (*ChangeFeedResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
+}
+
 type HoldLockRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 1,024 bytes. Names that begin with `hedge/spindle/` are reserved.
@@ -3895,7 +4658,7 @@ type HoldLockRequest struct {
 
 func (x *HoldLockRequest) Reset() {
 	*x = HoldLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3907,7 +4670,7 @@ func (x *HoldLockRequest) String() string {
 func (*HoldLockRequest) ProtoMessage() {}
 
 func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3920,7 +4683,7 @@ func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockRequest.ProtoReflect.Descriptor instead.
 func (*HoldLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *HoldLockRequest) GetName() string {
@@ -3974,7 +4737,7 @@ type HoldLockResponse struct {
 
 func (x *HoldLockResponse) Reset() {
 	*x = HoldLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4749,7 @@ func (x *HoldLockResponse) String() string {
 func (*HoldLockResponse) ProtoMessage() {}
 
 func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4762,7 @@ func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockResponse.ProtoReflect.Descriptor instead.
 func (*HoldLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *HoldLockResponse) GetToken() string {
@@ -4036,7 +4799,7 @@ type HoldSemaphoreRequest struct {
 
 func (x *HoldSemaphoreRequest) Reset() {
 	*x = HoldSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4811,7 @@ func (x *HoldSemaphoreRequest) String() string {
 func (*HoldSemaphoreRequest) ProtoMessage() {}
 
 func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4824,7 @@ func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *HoldSemaphoreRequest) GetName() string {
@@ -4114,7 +4877,7 @@ type HoldSemaphoreResponse struct {
 
 func (x *HoldSemaphoreResponse) Reset() {
 	*x = HoldSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4126,7 +4889,7 @@ func (x *HoldSemaphoreResponse) String() string {
 func (*HoldSemaphoreResponse) ProtoMessage() {}
 
 func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4139,7 +4902,7 @@ func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *HoldSemaphoreResponse) GetOwner() string {
@@ -4166,7 +4929,7 @@ type KeepHoldRequest struct {
 
 func (x *KeepHoldRequest) Reset() {
 	*x = KeepHoldRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4178,7 +4941,7 @@ func (x *KeepHoldRequest) String() string {
 func (*KeepHoldRequest) ProtoMessage() {}
 
 func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4191,7 +4954,7 @@ func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldRequest.ProtoReflect.Descriptor instead.
 func (*KeepHoldRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *KeepHoldRequest) GetHold() string {
@@ -4212,7 +4975,7 @@ type KeepHoldResponse struct {
 
 func (x *KeepHoldResponse) Reset() {
 	*x = KeepHoldResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4224,7 +4987,7 @@ func (x *KeepHoldResponse) String() string {
 func (*KeepHoldResponse) ProtoMessage() {}
 
 func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4237,7 +5000,7 @@ func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldResponse.ProtoReflect.Descriptor instead.
 func (*KeepHoldResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *KeepHoldResponse) GetLease() *durationpb.Duration {
@@ -4271,7 +5034,7 @@ type AcquireLockRequest struct {
 
 func (x *AcquireLockRequest) Reset() {
 	*x = AcquireLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4283,7 +5046,7 @@ func (x *AcquireLockRequest) String() string {
 func (*AcquireLockRequest) ProtoMessage() {}
 
 func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4296,7 +5059,7 @@ func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockRequest.ProtoReflect.Descriptor instead.
 func (*AcquireLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AcquireLockRequest) GetName() string {
@@ -4362,7 +5125,7 @@ type AcquireLockResponse struct {
 
 func (x *AcquireLockResponse) Reset() {
 	*x = AcquireLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4374,7 +5137,7 @@ func (x *AcquireLockResponse) String() string {
 func (*AcquireLockResponse) ProtoMessage() {}
 
 func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4387,7 +5150,7 @@ func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockResponse.ProtoReflect.Descriptor instead.
 func (*AcquireLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AcquireLockResponse) GetToken() string {
@@ -4415,7 +5178,7 @@ type ReleaseLockRequest struct {
 
 func (x *ReleaseLockRequest) Reset() {
 	*x = ReleaseLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4427,7 +5190,7 @@ func (x *ReleaseLockRequest) String() string {
 func (*ReleaseLockRequest) ProtoMessage() {}
 
 func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4440,7 +5203,7 @@ func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ReleaseLockRequest) GetName() string {
@@ -4467,7 +5230,7 @@ type ReleaseLockResponse struct {
 
 func (x *ReleaseLockResponse) Reset() {
 	*x = ReleaseLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4479,7 +5242,7 @@ func (x *ReleaseLockResponse) String() string {
 func (*ReleaseLockResponse) ProtoMessage() {}
 
 func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4492,7 +5255,7 @@ func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ReleaseLockResponse) GetReleased() bool {
@@ -4528,7 +5291,7 @@ type AcquireSemaphoreRequest struct {
 
 func (x *AcquireSemaphoreRequest) Reset() {
 	*x = AcquireSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4540,7 +5303,7 @@ func (x *AcquireSemaphoreRequest) String() string {
 func (*AcquireSemaphoreRequest) ProtoMessage() {}
 
 func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4553,7 +5316,7 @@ func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AcquireSemaphoreRequest) GetName() string {
@@ -4618,7 +5381,7 @@ type AcquireSemaphoreResponse struct {
 
 func (x *AcquireSemaphoreResponse) Reset() {
 	*x = AcquireSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +5393,7 @@ func (x *AcquireSemaphoreResponse) String() string {
 func (*AcquireSemaphoreResponse) ProtoMessage() {}
 
 func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +5406,7 @@ func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AcquireSemaphoreResponse) GetOwner() string {
@@ -4674,7 +5437,7 @@ type ReleaseSemaphoreRequest struct {
 
 func (x *ReleaseSemaphoreRequest) Reset() {
 	*x = ReleaseSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4686,7 +5449,7 @@ func (x *ReleaseSemaphoreRequest) String() string {
 func (*ReleaseSemaphoreRequest) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4699,7 +5462,7 @@ func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ReleaseSemaphoreRequest) GetName() string {
@@ -4733,7 +5496,7 @@ type ReleaseSemaphoreResponse struct {
 
 func (x *ReleaseSemaphoreResponse) Reset() {
 	*x = ReleaseSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +5508,7 @@ func (x *ReleaseSemaphoreResponse) String() string {
 func (*ReleaseSemaphoreResponse) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +5521,7 @@ func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ReleaseSemaphoreResponse) GetReleased() bool {
@@ -4778,7 +5541,7 @@ type CancelWaitRequest struct {
 
 func (x *CancelWaitRequest) Reset() {
 	*x = CancelWaitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +5553,7 @@ func (x *CancelWaitRequest) String() string {
 func (*CancelWaitRequest) ProtoMessage() {}
 
 func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +5566,7 @@ func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitRequest.ProtoReflect.Descriptor instead.
 func (*CancelWaitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CancelWaitRequest) GetWaitId() string {
@@ -4821,7 +5584,7 @@ type CancelWaitResponse struct {
 
 func (x *CancelWaitResponse) Reset() {
 	*x = CancelWaitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4833,7 +5596,7 @@ func (x *CancelWaitResponse) String() string {
 func (*CancelWaitResponse) ProtoMessage() {}
 
 func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4846,7 +5609,7 @@ func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitResponse.ProtoReflect.Descriptor instead.
 func (*CancelWaitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
 }
 
 type ClaimsRequest struct {
@@ -4859,7 +5622,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4871,7 +5634,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4884,7 +5647,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ClaimsRequest) GetName() string {
@@ -4910,7 +5673,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +5685,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5698,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ClaimsResponse) GetLeaseLeft() *durationpb.Duration {
@@ -4991,7 +5754,7 @@ type ClaimStatus struct {
 
 func (x *ClaimStatus) Reset() {
 	*x = ClaimStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5003,7 +5766,7 @@ func (x *ClaimStatus) String() string {
 func (*ClaimStatus) ProtoMessage() {}
 
 func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5016,7 +5779,7 @@ func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimStatus.ProtoReflect.Descriptor instead.
 func (*ClaimStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ClaimStatus) GetName() string {
@@ -5096,7 +5859,7 @@ type Claimant struct {
 
 func (x *Claimant) Reset() {
 	*x = Claimant{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5108,7 +5871,7 @@ func (x *Claimant) String() string {
 func (*Claimant) ProtoMessage() {}
 
 func (x *Claimant) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5121,7 +5884,7 @@ func (x *Claimant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claimant.ProtoReflect.Descriptor instead.
 func (*Claimant) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Claimant) GetNode() string {
@@ -5177,7 +5940,7 @@ type RevokeLockRequest struct {
 
 func (x *RevokeLockRequest) Reset() {
 	*x = RevokeLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5189,7 +5952,7 @@ func (x *RevokeLockRequest) String() string {
 func (*RevokeLockRequest) ProtoMessage() {}
 
 func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5202,7 +5965,7 @@ func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockRequest.ProtoReflect.Descriptor instead.
 func (*RevokeLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RevokeLockRequest) GetName() string {
@@ -5231,7 +5994,7 @@ type RevokeLockResponse struct {
 
 func (x *RevokeLockResponse) Reset() {
 	*x = RevokeLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5243,7 +6006,7 @@ func (x *RevokeLockResponse) String() string {
 func (*RevokeLockResponse) ProtoMessage() {}
 
 func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5256,7 +6019,7 @@ func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockResponse.ProtoReflect.Descriptor instead.
 func (*RevokeLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RevokeLockResponse) GetHolder() *Claimant {
@@ -5285,7 +6048,7 @@ type RevokePermitRequest struct {
 
 func (x *RevokePermitRequest) Reset() {
 	*x = RevokePermitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5297,7 +6060,7 @@ func (x *RevokePermitRequest) String() string {
 func (*RevokePermitRequest) ProtoMessage() {}
 
 func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5310,7 +6073,7 @@ func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RevokePermitRequest) GetName() string {
@@ -5339,7 +6102,7 @@ type RevokePermitResponse struct {
 
 func (x *RevokePermitResponse) Reset() {
 	*x = RevokePermitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5351,7 +6114,7 @@ func (x *RevokePermitResponse) String() string {
 func (*RevokePermitResponse) ProtoMessage() {}
 
 func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5364,7 +6127,7 @@ func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RevokePermitResponse) GetHolder() *Claimant {
@@ -5394,7 +6157,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5406,7 +6169,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5419,7 +6182,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -5450,7 +6213,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5462,7 +6225,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5475,7 +6238,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StepDownResponse) GetFormer() string {
@@ -5507,7 +6270,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5519,7 +6282,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5532,7 +6295,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
 }
 
 type ShardsResponse struct {
@@ -5547,7 +6310,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5559,7 +6322,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +6335,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ShardsResponse) GetShards() uint32 {
@@ -5602,7 +6365,7 @@ type ShardOwner struct {
 
 func (x *ShardOwner) Reset() {
 	*x = ShardOwner{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5614,7 +6377,7 @@ func (x *ShardOwner) String() string {
 func (*ShardOwner) ProtoMessage() {}
 
 func (x *ShardOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5627,7 +6390,7 @@ func (x *ShardOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwner.ProtoReflect.Descriptor instead.
 func (*ShardOwner) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ShardOwner) GetAddress() string {
@@ -5652,7 +6415,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +6427,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +6440,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 type SchedulesResponse struct {
@@ -5690,7 +6453,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5702,7 +6465,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5715,7 +6478,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -5750,7 +6513,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5762,7 +6525,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5775,7 +6538,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -5860,7 +6623,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5872,7 +6635,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5885,7 +6648,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -5954,7 +6717,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5966,7 +6729,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5979,7 +6742,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -5999,7 +6762,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6011,7 +6774,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6024,7 +6787,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -6044,7 +6807,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6056,7 +6819,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6069,7 +6832,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -6089,7 +6852,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6864,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6877,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -6134,7 +6897,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6146,7 +6909,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6159,7 +6922,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -6179,7 +6942,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6191,7 +6954,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6204,7 +6967,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -6224,7 +6987,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6236,7 +6999,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6249,7 +7012,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -6269,7 +7032,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6281,7 +7044,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6294,7 +7057,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -6314,7 +7077,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6326,7 +7089,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6339,7 +7102,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -6357,7 +7120,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6369,7 +7132,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6382,7 +7145,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 type AcquireRunRequest struct {
@@ -6417,7 +7180,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6429,7 +7192,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6442,7 +7205,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -6543,7 +7306,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6555,7 +7318,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6568,7 +7331,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -6625,7 +7388,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6637,7 +7400,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6650,7 +7413,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -6680,7 +7443,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6692,7 +7455,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6705,7 +7468,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -6740,7 +7503,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6752,7 +7515,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6765,7 +7528,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -6806,7 +7569,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6818,7 +7581,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6831,7 +7594,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -6856,7 +7619,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6868,7 +7631,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6881,7 +7644,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -6919,7 +7682,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6931,7 +7694,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6944,7 +7707,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -6983,7 +7746,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6995,7 +7758,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7008,7 +7771,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -7061,7 +7824,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7073,7 +7836,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7086,7 +7849,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -7177,7 +7940,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7189,7 +7952,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7202,7 +7965,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -7230,7 +7993,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7242,7 +8005,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7255,7 +8018,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -7283,7 +8046,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7295,7 +8058,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7308,7 +8071,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -7334,7 +8097,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7346,7 +8109,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7359,7 +8122,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -7377,7 +8140,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7389,7 +8152,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7402,7 +8165,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 type SpillStatsRequest struct {
@@ -7415,7 +8178,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7427,7 +8190,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7440,7 +8203,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -7459,7 +8222,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +8234,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +8247,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -7504,7 +8267,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7516,7 +8279,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7529,7 +8292,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -7549,7 +8312,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7561,7 +8324,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7574,7 +8337,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -7594,7 +8357,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7606,7 +8369,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7619,7 +8382,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -7639,7 +8402,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7651,7 +8414,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7664,7 +8427,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -7684,7 +8447,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7696,7 +8459,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7709,7 +8472,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -7729,7 +8492,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7741,7 +8504,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7754,7 +8517,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -7783,7 +8546,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7795,7 +8558,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7808,7 +8571,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -7863,7 +8626,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7875,7 +8638,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7888,7 +8651,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -7970,7 +8733,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7982,7 +8745,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7995,7 +8758,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -8029,7 +8792,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8041,7 +8804,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8054,7 +8817,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -8088,7 +8851,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8100,7 +8863,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8113,7 +8876,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -8193,7 +8956,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8205,7 +8968,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8218,7 +8981,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -8281,7 +9044,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8293,7 +9056,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8306,7 +9069,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -8355,7 +9118,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8367,7 +9130,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8380,7 +9143,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -8431,7 +9194,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8443,7 +9206,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8456,7 +9219,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -8495,7 +9258,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8507,7 +9270,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8520,7 +9283,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -8580,7 +9343,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8592,7 +9355,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8605,7 +9368,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -8647,7 +9410,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8659,7 +9422,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8672,7 +9435,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -8744,7 +9507,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8756,7 +9519,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8769,7 +9532,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -8875,7 +9638,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8887,7 +9650,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8900,7 +9663,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -8933,7 +9696,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8945,7 +9708,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8958,7 +9721,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -9035,7 +9798,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9047,7 +9810,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9060,7 +9823,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 type DetachRequest struct {
@@ -9075,7 +9838,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9087,7 +9850,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9100,7 +9863,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -9125,7 +9888,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9137,7 +9900,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9150,7 +9913,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 type LookUpSharderRequest struct {
@@ -9166,7 +9929,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +9941,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +9954,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -9225,7 +9988,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9237,7 +10000,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9250,7 +10013,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -9286,7 +10049,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9298,7 +10061,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9311,7 +10074,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -9383,7 +10146,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9395,7 +10158,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9408,7 +10171,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -9740,7 +10503,49 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06synced\x18\x03 \x01(\bR\x06synced\x12\x18\n" +
 	"\apartial\x18\x04 \x01(\bR\apartial\x122\n" +
 	"\x06outage\x18\x05 \x01(\v2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n" +
-	"\aelapsed\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"\xa8\x01\n" +
+	"\aelapsed\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"\x81\x01\n" +
+	"\x0ePublishRequest\x125\n" +
+	"\bmessages\x18\x01 \x03(\v2\x19.hedgerow.v1.TopicMessageR\bmessages\x12\x1c\n" +
+	"\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n" +
+	"\bsequence\x18\x03 \x01(\x04R\bsequence\"8\n" +
+	"\fTopicMessage\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\x11\n" +
+	"\x0fPublishResponse\"H\n" +
+	"\x10SubscribeRequest\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n" +
+	"\n" +
+	"heartbeats\x18\x02 \x01(\bR\n" +
+	"heartbeats\"9\n" +
+	"\x11SubscribeResponse\x12\x10\n" +
+	"\x03gap\x18\x01 \x01(\bR\x03gap\x12\x12\n" +
+	"\x04data\x18\x02 \x03(\fR\x04data\";\n" +
+	"\x10WatchFeedRequest\x12'\n" +
+	"\x03add\x18\x01 \x03(\v2\x15.hedgerow.v1.FeedItemR\x03add\"\xd9\x02\n" +
+	"\x11WatchFeedResponse\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n" +
+	"\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n" +
+	"\x06opened\x18\x03 \x01(\v2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n" +
+	"\x03log\x18\x04 \x01(\v2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n" +
+	"\x06prefix\x18\x05 \x01(\v2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n" +
+	"\x05topic\x18\x06 \x01(\v2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n" +
+	"\afailure\x18\a \x01(\v2\x18.hedgerow.v1.FeedFailureH\x00R\afailureB\a\n" +
+	"\x05event\"\x11\n" +
+	"\x0fFeedItemsOpened\"Y\n" +
+	"\vFeedFailure\x12\x18\n" +
+	"\amessage\x18\x01 \x01(\tR\amessage\x120\n" +
+	"\x06detail\x18\x02 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"\xc9\x01\n" +
+	"\bFeedItem\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\rR\x02id\x120\n" +
+	"\x03log\x18\x02 \x01(\v2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n" +
+	"\x06prefix\x18\x03 \x01(\v2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n" +
+	"\x05topic\x18\x04 \x01(\v2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n" +
+	"\arequest\"h\n" +
+	"\x11ChangeFeedRequest\x12\x12\n" +
+	"\x04feed\x18\x01 \x01(\tR\x04feed\x12'\n" +
+	"\x03add\x18\x02 \x03(\v2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n" +
+	"\x06remove\x18\x03 \x03(\rR\x06remove\"\x14\n" +
+	"\x12ChangeFeedResponse\"\xa8\x01\n" +
 	"\x0fHoldLockRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\blease_ms\x18\x02 \x01(\rR\aleaseMs\x12-\n" +
@@ -10145,7 +10950,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x032\x90 \n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\xc1\"\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -10163,7 +10968,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n" +
 	"\fWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n" +
 	"\bWatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n" +
-	"\vWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12I\n" +
+	"\vWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n" +
+	"\aPublish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n" +
+	"\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n" +
+	"\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n" +
+	"\n" +
+	"ChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n" +
 	"\bHoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n" +
 	"\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a\".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n" +
 	"\bKeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n" +
@@ -10221,7 +11031,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 145)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 157)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(DeliveryKind)(0),                // 0: hedgerow.v1.DeliveryKind
 	(*StatusRequest)(nil),            // 1: hedgerow.v1.StatusRequest
@@ -10277,332 +11087,364 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*WatchLogResponse)(nil),         // 51: hedgerow.v1.WatchLogResponse
 	(*WatchPrefixRequest)(nil),       // 52: hedgerow.v1.WatchPrefixRequest
 	(*WatchPrefixResponse)(nil),      // 53: hedgerow.v1.WatchPrefixResponse
-	(*HoldLockRequest)(nil),          // 54: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),         // 55: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),     // 56: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),    // 57: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),          // 58: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),         // 59: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),       // 60: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),      // 61: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),       // 62: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),      // 63: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),  // 64: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil), // 65: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),  // 66: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil), // 67: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),        // 68: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),       // 69: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),            // 70: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),           // 71: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),              // 72: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                 // 73: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),        // 74: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),       // 75: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),      // 76: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),     // 77: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),          // 78: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 79: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),            // 80: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),           // 81: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),               // 82: hedgerow.v1.ShardOwner
-	(*SchedulesRequest)(nil),         // 83: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),        // 84: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),           // 85: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                // 86: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),      // 87: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),     // 88: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),       // 89: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),      // 90: hedgerow.v1.RunScheduleResponse
-	(*PauseScheduleRequest)(nil),     // 91: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),    // 92: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),    // 93: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),   // 94: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),    // 95: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),   // 96: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),        // 97: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),       // 98: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),          // 99: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),         // 100: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),         // 101: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),        // 102: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),        // 103: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),              // 104: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),       // 105: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),              // 106: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                // 107: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),         // 108: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),        // 109: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),        // 110: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),       // 111: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),        // 112: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),       // 113: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),        // 114: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),       // 115: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),       // 116: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),      // 117: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),       // 118: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),      // 119: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),              // 120: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),            // 121: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),             // 122: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),            // 123: hedgerow.v1.AttachRequest
-	(*AttachResponse)(nil),           // 124: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),   // 125: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),             // 126: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),  // 127: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                   // 128: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),             // 129: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),   // 130: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),  // 131: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                 // 132: hedgerow.v1.Delivery
-	(*FinishDeliveriesRequest)(nil),  // 133: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),           // 134: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil), // 135: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),            // 136: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),           // 137: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),     // 138: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),    // 139: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),              // 140: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 141: hedgerow.v1.LostRecords
-	nil,                              // 142: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 143: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 144: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                              // 145: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),    // 146: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 147: google.protobuf.Duration
+	(*PublishRequest)(nil),           // 54: hedgerow.v1.PublishRequest
+	(*TopicMessage)(nil),             // 55: hedgerow.v1.TopicMessage
+	(*PublishResponse)(nil),          // 56: hedgerow.v1.PublishResponse
+	(*SubscribeRequest)(nil),         // 57: hedgerow.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),        // 58: hedgerow.v1.SubscribeResponse
+	(*WatchFeedRequest)(nil),         // 59: hedgerow.v1.WatchFeedRequest
+	(*WatchFeedResponse)(nil),        // 60: hedgerow.v1.WatchFeedResponse
+	(*FeedItemsOpened)(nil),          // 61: hedgerow.v1.FeedItemsOpened
+	(*FeedFailure)(nil),              // 62: hedgerow.v1.FeedFailure
+	(*FeedItem)(nil),                 // 63: hedgerow.v1.FeedItem
+	(*ChangeFeedRequest)(nil),        // 64: hedgerow.v1.ChangeFeedRequest
+	(*ChangeFeedResponse)(nil),       // 65: hedgerow.v1.ChangeFeedResponse
+	(*HoldLockRequest)(nil),          // 66: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),         // 67: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),     // 68: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),    // 69: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),          // 70: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),         // 71: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),       // 72: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),      // 73: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),       // 74: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),      // 75: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),  // 76: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil), // 77: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),  // 78: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil), // 79: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),        // 80: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),       // 81: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),            // 82: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),           // 83: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),              // 84: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                 // 85: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),        // 86: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),       // 87: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),      // 88: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),     // 89: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),          // 90: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 91: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),            // 92: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),           // 93: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),               // 94: hedgerow.v1.ShardOwner
+	(*SchedulesRequest)(nil),         // 95: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),        // 96: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),           // 97: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                // 98: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),      // 99: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),     // 100: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),       // 101: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),      // 102: hedgerow.v1.RunScheduleResponse
+	(*PauseScheduleRequest)(nil),     // 103: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),    // 104: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),    // 105: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),   // 106: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),    // 107: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),   // 108: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),        // 109: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),       // 110: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),          // 111: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),         // 112: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),         // 113: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),        // 114: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),        // 115: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),              // 116: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),       // 117: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),              // 118: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                // 119: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),         // 120: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),        // 121: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),        // 122: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),       // 123: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),        // 124: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),       // 125: hedgerow.v1.SpillStatsResponse
+	(*BatchReadsRequest)(nil),        // 126: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),       // 127: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),       // 128: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),      // 129: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),       // 130: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),      // 131: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),              // 132: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),            // 133: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),             // 134: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),            // 135: hedgerow.v1.AttachRequest
+	(*AttachResponse)(nil),           // 136: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),   // 137: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),             // 138: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),  // 139: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                   // 140: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),             // 141: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),   // 142: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),  // 143: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                 // 144: hedgerow.v1.Delivery
+	(*FinishDeliveriesRequest)(nil),  // 145: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),           // 146: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil), // 147: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),            // 148: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),           // 149: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),     // 150: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),    // 151: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),              // 152: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),              // 153: hedgerow.v1.LostRecords
+	nil,                              // 154: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                              // 155: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                              // 156: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                              // 157: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),    // 158: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 159: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	13,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	12,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	7,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	146, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	158, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	3,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	4,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
 	6,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	5,   // 7: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	147, // 8: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	159, // 8: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	8,   // 9: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	9,   // 10: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	142, // 11: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	154, // 11: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	11,  // 12: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	10,  // 13: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	147, // 14: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	159, // 14: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	13,  // 15: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	17,  // 16: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	146, // 17: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	146, // 18: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	158, // 17: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	158, // 18: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	20,  // 19: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	21,  // 20: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	17,  // 21: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	146, // 22: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	147, // 23: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	146, // 24: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	158, // 22: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	159, // 23: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	158, // 24: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	17,  // 25: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	146, // 26: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	146, // 27: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	158, // 26: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	158, // 27: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	17,  // 28: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	146, // 29: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	146, // 30: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	158, // 29: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	158, // 30: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	29,  // 31: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	146, // 32: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	147, // 33: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	158, // 32: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	159, // 33: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	29,  // 34: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	34,  // 35: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	146, // 36: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	146, // 37: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	158, // 36: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	158, // 37: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
 	44,  // 38: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	143, // 39: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	155, // 39: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	47,  // 40: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	144, // 41: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	156, // 41: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	49,  // 42: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
 	29,  // 43: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	29,  // 44: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	49,  // 45: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	147, // 46: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	147, // 47: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	147, // 48: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	147, // 49: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	147, // 50: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	147, // 51: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	147, // 52: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	147, // 53: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	147, // 54: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	147, // 55: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	147, // 56: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	147, // 57: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	147, // 58: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	72,  // 59: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	72,  // 60: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	73,  // 61: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	73,  // 62: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	147, // 63: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	147, // 64: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	146, // 65: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	73,  // 66: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	147, // 67: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	73,  // 68: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	147, // 69: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	82,  // 70: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	85,  // 71: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	146, // 72: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	146, // 73: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	86,  // 74: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	146, // 75: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	146, // 76: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	146, // 77: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	146, // 78: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	86,  // 79: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	86,  // 80: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	85,  // 81: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	85,  // 82: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	147, // 83: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	147, // 84: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	86,  // 85: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	147, // 86: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	147, // 87: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	86,  // 88: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	104, // 89: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	147, // 90: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	106, // 91: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	107, // 92: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	107, // 93: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	107, // 94: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	107, // 95: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	104, // 96: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	106, // 97: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	120, // 98: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	121, // 99: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	120, // 100: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	121, // 101: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	120, // 102: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	121, // 103: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	122, // 104: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	140, // 105: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	147, // 106: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	128, // 107: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	129, // 108: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	126, // 109: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	128, // 110: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	147, // 111: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	147, // 112: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	147, // 113: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	145, // 114: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	132, // 115: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	13,  // 116: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	0,   // 117: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	134, // 118: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	13,  // 119: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	141, // 120: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	1,   // 121: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	16,  // 122: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	19,  // 123: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	23,  // 124: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	25,  // 125: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	27,  // 126: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	32,  // 127: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	30,  // 128: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	35,  // 129: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	37,  // 130: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	39,  // 131: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	41,  // 132: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	43,  // 133: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	46,  // 134: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	14,  // 135: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	50,  // 136: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	52,  // 137: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	54,  // 138: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	56,  // 139: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	58,  // 140: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	60,  // 141: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	62,  // 142: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	64,  // 143: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	66,  // 144: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	68,  // 145: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	70,  // 146: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	74,  // 147: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	76,  // 148: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	78,  // 149: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	80,  // 150: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	83,  // 151: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	87,  // 152: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	89,  // 153: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	91,  // 154: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	93,  // 155: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	95,  // 156: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	97,  // 157: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	99,  // 158: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	101, // 159: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	103, // 160: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	108, // 161: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	110, // 162: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	112, // 163: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	114, // 164: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	116, // 165: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	118, // 166: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	123, // 167: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	125, // 168: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	130, // 169: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	133, // 170: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	136, // 171: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	138, // 172: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	2,   // 173: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	18,  // 174: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	22,  // 175: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	24,  // 176: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	26,  // 177: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	28,  // 178: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	33,  // 179: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	31,  // 180: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	36,  // 181: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	38,  // 182: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	40,  // 183: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	42,  // 184: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	45,  // 185: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	48,  // 186: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	15,  // 187: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	51,  // 188: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	53,  // 189: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	55,  // 190: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	57,  // 191: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	59,  // 192: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	61,  // 193: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	63,  // 194: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	65,  // 195: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	67,  // 196: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	69,  // 197: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	71,  // 198: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	75,  // 199: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	77,  // 200: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	79,  // 201: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	81,  // 202: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	84,  // 203: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	88,  // 204: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	90,  // 205: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	92,  // 206: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	94,  // 207: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	96,  // 208: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	98,  // 209: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	100, // 210: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	102, // 211: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	105, // 212: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	109, // 213: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	111, // 214: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	113, // 215: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	115, // 216: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	117, // 217: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	119, // 218: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	124, // 219: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	127, // 220: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	131, // 221: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	135, // 222: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	137, // 223: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	139, // 224: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	173, // [173:225] is the sub-list for method output_type
-	121, // [121:173] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	159, // 46: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	55,  // 47: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
+	63,  // 48: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	61,  // 49: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
+	51,  // 50: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
+	53,  // 51: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
+	58,  // 52: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
+	62,  // 53: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
+	152, // 54: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	50,  // 55: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
+	52,  // 56: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
+	57,  // 57: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
+	63,  // 58: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	159, // 59: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	159, // 60: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	159, // 61: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	159, // 62: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	159, // 63: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	159, // 64: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	159, // 65: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	159, // 66: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	159, // 67: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	159, // 68: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	159, // 69: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	159, // 70: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	84,  // 71: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	84,  // 72: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	85,  // 73: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	85,  // 74: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	159, // 75: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	159, // 76: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	158, // 77: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	85,  // 78: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	159, // 79: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	85,  // 80: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	159, // 81: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	94,  // 82: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	97,  // 83: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	158, // 84: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	158, // 85: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	98,  // 86: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	158, // 87: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	158, // 88: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	158, // 89: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	158, // 90: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	98,  // 91: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	98,  // 92: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	97,  // 93: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	97,  // 94: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	159, // 95: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	159, // 96: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	98,  // 97: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	159, // 98: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	159, // 99: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	98,  // 100: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	116, // 101: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	159, // 102: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	118, // 103: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	119, // 104: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	119, // 105: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	119, // 106: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	119, // 107: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	116, // 108: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	118, // 109: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	132, // 110: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	133, // 111: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	132, // 112: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	133, // 113: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	132, // 114: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	133, // 115: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	134, // 116: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	152, // 117: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	159, // 118: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	140, // 119: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	141, // 120: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	138, // 121: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	140, // 122: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	159, // 123: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	159, // 124: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	159, // 125: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	157, // 126: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	144, // 127: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	13,  // 128: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	0,   // 129: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	146, // 130: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	13,  // 131: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	153, // 132: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	1,   // 133: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	16,  // 134: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	19,  // 135: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	23,  // 136: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	25,  // 137: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	27,  // 138: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	32,  // 139: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	30,  // 140: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	35,  // 141: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	37,  // 142: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	39,  // 143: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	41,  // 144: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	43,  // 145: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	46,  // 146: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	14,  // 147: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	50,  // 148: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	52,  // 149: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	54,  // 150: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	57,  // 151: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	59,  // 152: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	64,  // 153: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	66,  // 154: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	68,  // 155: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	70,  // 156: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	72,  // 157: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	74,  // 158: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	76,  // 159: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	78,  // 160: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	80,  // 161: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	82,  // 162: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	86,  // 163: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	88,  // 164: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	90,  // 165: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	92,  // 166: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	95,  // 167: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	99,  // 168: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	101, // 169: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	103, // 170: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	105, // 171: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	107, // 172: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	109, // 173: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	111, // 174: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	113, // 175: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	115, // 176: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	120, // 177: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	122, // 178: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	124, // 179: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	126, // 180: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	128, // 181: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	130, // 182: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	135, // 183: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	137, // 184: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	142, // 185: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	145, // 186: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	148, // 187: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	150, // 188: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	2,   // 189: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	18,  // 190: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	22,  // 191: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	24,  // 192: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	26,  // 193: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	28,  // 194: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	33,  // 195: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	31,  // 196: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	36,  // 197: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	38,  // 198: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	40,  // 199: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	42,  // 200: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	45,  // 201: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	48,  // 202: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	15,  // 203: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	51,  // 204: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	53,  // 205: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	56,  // 206: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	58,  // 207: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	60,  // 208: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	65,  // 209: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	67,  // 210: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	69,  // 211: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	71,  // 212: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	73,  // 213: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	75,  // 214: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	77,  // 215: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	79,  // 216: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	81,  // 217: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	83,  // 218: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	87,  // 219: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	89,  // 220: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	91,  // 221: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	93,  // 222: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	96,  // 223: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	100, // 224: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	102, // 225: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	104, // 226: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	106, // 227: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	108, // 228: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	110, // 229: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	112, // 230: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	114, // 231: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	117, // 232: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	121, // 233: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	123, // 234: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	125, // 235: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	127, // 236: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	129, // 237: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	131, // 238: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	136, // 239: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	139, // 240: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	143, // 241: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	147, // 242: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	149, // 243: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	151, // 244: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	189, // [189:245] is the sub-list for method output_type
+	133, // [133:189] is the sub-list for method input_type
+	133, // [133:133] is the sub-list for extension type_name
+	133, // [133:133] is the sub-list for extension extendee
+	0,   // [0:133] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -10639,33 +11481,46 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[49].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[51].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[53].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[59].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[63].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[59].OneofWrappers = []any{
+		(*WatchFeedResponse_Feed)(nil),
+		(*WatchFeedResponse_Opened)(nil),
+		(*WatchFeedResponse_Log)(nil),
+		(*WatchFeedResponse_Prefix)(nil),
+		(*WatchFeedResponse_Topic)(nil),
+		(*WatchFeedResponse_Failure)(nil),
+	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[62].OneofWrappers = []any{
+		(*FeedItem_Log)(nil),
+		(*FeedItem_Prefix)(nil),
+		(*FeedItem_Topic)(nil),
+	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[65].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[69].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[84].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[71].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[75].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[77].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[81].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[96].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[103].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[120].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[108].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[115].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[132].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[128].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[133].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[145].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[139].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   145,
+			NumMessages:   157,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3096,6 +3096,301 @@ type WatchPrefixResponse = Message<"hedgerow.v1.WatchPrefixResponse"> & {
  */
 declare const WatchPrefixResponseSchema: GenMessage<WatchPrefixResponse>;
 /**
+ * @generated from message hedgerow.v1.PublishRequest
+ */
+type PublishRequest = Message<"hedgerow.v1.PublishRequest"> & {
+    /**
+     * Maximum 1,000 messages, whose topics and data add up to at most 1 MiB.
+     *
+     * @generated from field: repeated hedgerow.v1.TopicMessage messages = 1;
+     */
+    messages: TopicMessage[];
+    /**
+     * A random id of the client, maximum 64 bytes. Subscribers get a publisher's requests in the order of `sequence`, even
+     * if each request goes to another node. Empty: only requests to the same node keep their order.
+     *
+     * @generated from field: string publisher = 2;
+     */
+    publisher: string;
+    /**
+     * With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
+     * Send one request at a time.
+     *
+     * @generated from field: uint64 sequence = 3;
+     */
+    sequence: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.PublishRequest.
+ * Use `create(PublishRequestSchema)` to create a new message.
+ */
+declare const PublishRequestSchema: GenMessage<PublishRequest>;
+/**
+ * @generated from message hedgerow.v1.TopicMessage
+ */
+type TopicMessage = Message<"hedgerow.v1.TopicMessage"> & {
+    /**
+     * 1 to 1,024 bytes.
+     *
+     * @generated from field: string topic = 1;
+     */
+    topic: string;
+    /**
+     * Maximum 256 KiB.
+     *
+     * @generated from field: bytes data = 2;
+     */
+    data: Uint8Array;
+};
+/**
+ * Describes the message hedgerow.v1.TopicMessage.
+ * Use `create(TopicMessageSchema)` to create a new message.
+ */
+declare const TopicMessageSchema: GenMessage<TopicMessage>;
+/**
+ * @generated from message hedgerow.v1.PublishResponse
+ */
+type PublishResponse = Message<"hedgerow.v1.PublishResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.PublishResponse.
+ * Use `create(PublishResponseSchema)` to create a new message.
+ */
+declare const PublishResponseSchema: GenMessage<PublishResponse>;
+/**
+ * @generated from message hedgerow.v1.SubscribeRequest
+ */
+type SubscribeRequest = Message<"hedgerow.v1.SubscribeRequest"> & {
+    /**
+     * @generated from field: string topic = 1;
+     */
+    topic: string;
+    /**
+     * Sends an empty response after 8 idle seconds. Set this behind a proxy, which may end idle streams.
+     *
+     * @generated from field: bool heartbeats = 2;
+     */
+    heartbeats: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.SubscribeRequest.
+ * Use `create(SubscribeRequestSchema)` to create a new message.
+ */
+declare const SubscribeRequestSchema: GenMessage<SubscribeRequest>;
+/**
+ * @generated from message hedgerow.v1.SubscribeResponse
+ */
+type SubscribeResponse = Message<"hedgerow.v1.SubscribeResponse"> & {
+    /**
+     * Whether messages before those of this response may be missing.
+     *
+     * @generated from field: bool gap = 1;
+     */
+    gap: boolean;
+    /**
+     * The data of each message. Maximum 1 MiB in all. May be empty.
+     *
+     * @generated from field: repeated bytes data = 2;
+     */
+    data: Uint8Array[];
+};
+/**
+ * Describes the message hedgerow.v1.SubscribeResponse.
+ * Use `create(SubscribeResponseSchema)` to create a new message.
+ */
+declare const SubscribeResponseSchema: GenMessage<SubscribeResponse>;
+/**
+ * @generated from message hedgerow.v1.WatchFeedRequest
+ */
+type WatchFeedRequest = Message<"hedgerow.v1.WatchFeedRequest"> & {
+    /**
+     * The first items, with the limits of `ChangeFeedRequest.add`.
+     *
+     * @generated from field: repeated hedgerow.v1.FeedItem add = 1;
+     */
+    add: FeedItem[];
+};
+/**
+ * Describes the message hedgerow.v1.WatchFeedRequest.
+ * Use `create(WatchFeedRequestSchema)` to create a new message.
+ */
+declare const WatchFeedRequestSchema: GenMessage<WatchFeedRequest>;
+/**
+ * A response without `event` is a heartbeat for all items. It follows 8 idle seconds.
+ *
+ * @generated from message hedgerow.v1.WatchFeedResponse
+ */
+type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
+    /**
+     * The items that get this event. Ignore those that you have removed.
+     *
+     * @generated from field: repeated uint32 ids = 1;
+     */
+    ids: number[];
+    /**
+     * @generated from oneof hedgerow.v1.WatchFeedResponse.event
+     */
+    event: {
+        /**
+         * The id of the feed, in the first response.
+         *
+         * @generated from field: string feed = 2;
+         */
+        value: string;
+        case: "feed";
+    } | {
+        /**
+         * The node has started these items, as the headers of a stream would say. It precedes their responses.
+         *
+         * @generated from field: hedgerow.v1.FeedItemsOpened opened = 3;
+         */
+        value: FeedItemsOpened;
+        case: "opened";
+    } | {
+        /**
+         * @generated from field: hedgerow.v1.WatchLogResponse log = 4;
+         */
+        value: WatchLogResponse;
+        case: "log";
+    } | {
+        /**
+         * @generated from field: hedgerow.v1.WatchPrefixResponse prefix = 5;
+         */
+        value: WatchPrefixResponse;
+        case: "prefix";
+    } | {
+        /**
+         * @generated from field: hedgerow.v1.SubscribeResponse topic = 6;
+         */
+        value: SubscribeResponse;
+        case: "topic";
+    } | {
+        /**
+         * These items have ended, or were refused.
+         *
+         * @generated from field: hedgerow.v1.FeedFailure failure = 7;
+         */
+        value: FeedFailure;
+        case: "failure";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.WatchFeedResponse.
+ * Use `create(WatchFeedResponseSchema)` to create a new message.
+ */
+declare const WatchFeedResponseSchema: GenMessage<WatchFeedResponse>;
+/**
+ * @generated from message hedgerow.v1.FeedItemsOpened
+ */
+type FeedItemsOpened = Message<"hedgerow.v1.FeedItemsOpened"> & {};
+/**
+ * Describes the message hedgerow.v1.FeedItemsOpened.
+ * Use `create(FeedItemsOpenedSchema)` to create a new message.
+ */
+declare const FeedItemsOpenedSchema: GenMessage<FeedItemsOpened>;
+/**
+ * The error with which an item's own stream would have ended.
+ *
+ * @generated from message hedgerow.v1.FeedFailure
+ */
+type FeedFailure = Message<"hedgerow.v1.FeedFailure"> & {
+    /**
+     * @generated from field: string message = 1;
+     */
+    message: string;
+    /**
+     * @generated from field: hedgerow.v1.ErrorDetail detail = 2;
+     */
+    detail?: ErrorDetail | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.FeedFailure.
+ * Use `create(FeedFailureSchema)` to create a new message.
+ */
+declare const FeedFailureSchema: GenMessage<FeedFailure>;
+/**
+ * @generated from message hedgerow.v1.FeedItem
+ */
+type FeedItem = Message<"hedgerow.v1.FeedItem"> & {
+    /**
+     * Greater than 0, and than all earlier ids of this feed. The node ignores any other item as a repetition.
+     *
+     * @generated from field: uint32 id = 1;
+     */
+    id: number;
+    /**
+     * `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+     *
+     * @generated from oneof hedgerow.v1.FeedItem.request
+     */
+    request: {
+        /**
+         * @generated from field: hedgerow.v1.WatchLogRequest log = 2;
+         */
+        value: WatchLogRequest;
+        case: "log";
+    } | {
+        /**
+         * @generated from field: hedgerow.v1.WatchPrefixRequest prefix = 3;
+         */
+        value: WatchPrefixRequest;
+        case: "prefix";
+    } | {
+        /**
+         * @generated from field: hedgerow.v1.SubscribeRequest topic = 4;
+         */
+        value: SubscribeRequest;
+        case: "topic";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.FeedItem.
+ * Use `create(FeedItemSchema)` to create a new message.
+ */
+declare const FeedItemSchema: GenMessage<FeedItem>;
+/**
+ * @generated from message hedgerow.v1.ChangeFeedRequest
+ */
+type ChangeFeedRequest = Message<"hedgerow.v1.ChangeFeedRequest"> & {
+    /**
+     * From the feed's first response.
+     *
+     * @generated from field: string feed = 1;
+     */
+    feed: string;
+    /**
+     * Maximum 1,000 items.
+     *
+     * @generated from field: repeated hedgerow.v1.FeedItem add = 2;
+     */
+    add: FeedItem[];
+    /**
+     * Ids of items to end, which the node does before it adds any. Maximum 10,000. Unknown ids are ignored.
+     *
+     * @generated from field: repeated uint32 remove = 3;
+     */
+    remove: number[];
+};
+/**
+ * Describes the message hedgerow.v1.ChangeFeedRequest.
+ * Use `create(ChangeFeedRequestSchema)` to create a new message.
+ */
+declare const ChangeFeedRequestSchema: GenMessage<ChangeFeedRequest>;
+/**
+ * @generated from message hedgerow.v1.ChangeFeedResponse
+ */
+type ChangeFeedResponse = Message<"hedgerow.v1.ChangeFeedResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.ChangeFeedResponse.
+ * Use `create(ChangeFeedResponseSchema)` to create a new message.
+ */
+declare const ChangeFeedResponseSchema: GenMessage<ChangeFeedResponse>;
+/**
  * @generated from message hedgerow.v1.HoldLockRequest
  */
 type HoldLockRequest = Message<"hedgerow.v1.HoldLockRequest"> & {
@@ -5813,6 +6108,55 @@ declare const HedgerowService: GenService<{
         output: typeof WatchPrefixResponseSchema;
     };
     /**
+     * Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+     * subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+     * request with an unknown outcome.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Publish
+     */
+    publish: {
+        methodKind: "unary";
+        input: typeof PublishRequestSchema;
+        output: typeof PublishResponseSchema;
+    };
+    /**
+     * Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+     * subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+     * first response as a gap.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Subscribe
+     */
+    subscribe: {
+        methodKind: "server_streaming";
+        input: typeof SubscribeRequestSchema;
+        output: typeof SubscribeResponseSchema;
+    };
+    /**
+     * Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+     * response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+     * again at its position later. If the stream breaks, all its items have ended.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.WatchFeed
+     */
+    watchFeed: {
+        methodKind: "server_streaming";
+        input: typeof WatchFeedRequestSchema;
+        output: typeof WatchFeedResponseSchema;
+    };
+    /**
+     * Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+     * call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+     *
+     * - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.ChangeFeed
+     */
+    changeFeed: {
+        methodKind: "unary";
+        input: typeof ChangeFeedRequestSchema;
+        output: typeof ChangeFeedResponseSchema;
+    };
+    /**
      * For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
      *
      * Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
@@ -6768,5 +7112,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TaskFailuresSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeysOptions, KeysRequest, KeysResponse, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TaskFailures, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeysOptions, KeysRequest, KeysResponse, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TaskFailures, TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };

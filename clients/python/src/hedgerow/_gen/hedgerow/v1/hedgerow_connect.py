@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -197,6 +197,39 @@ class HedgerowService(Protocol):
         that of the last response. The new stream skips and repeats nothing.
 
         - `expired`: deletions after the cursor may have been erased. Drop your copy, and start again without `cursor`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def publish(self, request: PublishRequest, ctx: RequestContext[PublishRequest, PublishResponse], /) -> PublishResponse:
+        """
+        Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+        subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+        request with an unknown outcome.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def subscribe(self, request: SubscribeRequest, ctx: RequestContext[SubscribeRequest, SubscribeResponse], /) -> AsyncIterator[SubscribeResponse]:
+        """
+        Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+        subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+        first response as a gap.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def watch_feed(self, request: WatchFeedRequest, ctx: RequestContext[WatchFeedRequest, WatchFeedResponse], /) -> AsyncIterator[WatchFeedResponse]:
+        """
+        Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+        response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+        again at its position later. If the stream breaks, all its items have ended.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def change_feed(self, request: ChangeFeedRequest, ctx: RequestContext[ChangeFeedRequest, ChangeFeedResponse], /) -> ChangeFeedResponse:
+        """
+        Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+        call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+
+        - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -767,6 +800,50 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.SERVER_STREAM,
                     ),
                     function=svc.watch_prefix,
+                ),
+                "/hedgerow.v1.HedgerowService/Publish": Endpoint.unary(
+                    method=MethodInfo(
+                        name="Publish",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=PublishRequest,
+                        output=PublishResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.publish,
+                ),
+                "/hedgerow.v1.HedgerowService/Subscribe": Endpoint.server_stream(
+                    method=MethodInfo(
+                        name="Subscribe",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SubscribeRequest,
+                        output=SubscribeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=svc.subscribe,
+                ),
+                "/hedgerow.v1.HedgerowService/WatchFeed": Endpoint.server_stream(
+                    method=MethodInfo(
+                        name="WatchFeed",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=WatchFeedRequest,
+                        output=WatchFeedResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=svc.watch_feed,
+                ),
+                "/hedgerow.v1.HedgerowService/ChangeFeed": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ChangeFeed",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=ChangeFeedRequest,
+                        output=ChangeFeedResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.change_feed,
                 ),
                 "/hedgerow.v1.HedgerowService/HoldLock": Endpoint.server_stream(
                     method=MethodInfo(
@@ -1621,6 +1698,107 @@ class HedgerowServiceClient(ConnectClient):
                 output=WatchPrefixResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def publish(
+        self,
+        request: PublishRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PublishResponse:
+        """
+        Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+        subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+        request with an unknown outcome.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Publish",
+                service_name="hedgerow.v1.HedgerowService",
+                input=PublishRequest,
+                output=PublishResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def subscribe(
+        self,
+        request: SubscribeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AsyncIterator[SubscribeResponse]:
+        """
+        Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+        subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+        first response as a gap.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="Subscribe",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SubscribeRequest,
+                output=SubscribeResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def watch_feed(
+        self,
+        request: WatchFeedRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AsyncIterator[WatchFeedResponse]:
+        """
+        Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+        response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+        again at its position later. If the stream breaks, all its items have ended.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="WatchFeed",
+                service_name="hedgerow.v1.HedgerowService",
+                input=WatchFeedRequest,
+                output=WatchFeedResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def change_feed(
+        self,
+        request: ChangeFeedRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ChangeFeedResponse:
+        """
+        Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+        call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+
+        - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ChangeFeed",
+                service_name="hedgerow.v1.HedgerowService",
+                input=ChangeFeedRequest,
+                output=ChangeFeedResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
             ),
             headers=headers,
             timeout_ms=timeout_ms,
@@ -2754,6 +2932,39 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def publish(self, request: PublishRequest, ctx: RequestContext[PublishRequest, PublishResponse], /) -> PublishResponse:
+        """
+        Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+        subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+        request with an unknown outcome.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def subscribe(self, request: SubscribeRequest, ctx: RequestContext[SubscribeRequest, SubscribeResponse], /) -> Iterator[SubscribeResponse]:
+        """
+        Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+        subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+        first response as a gap.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def watch_feed(self, request: WatchFeedRequest, ctx: RequestContext[WatchFeedRequest, WatchFeedResponse], /) -> Iterator[WatchFeedResponse]:
+        """
+        Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+        response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+        again at its position later. If the stream breaks, all its items have ended.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def change_feed(self, request: ChangeFeedRequest, ctx: RequestContext[ChangeFeedRequest, ChangeFeedResponse], /) -> ChangeFeedResponse:
+        """
+        Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+        call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+
+        - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def hold_lock(self, request: HoldLockRequest, ctx: RequestContext[HoldLockRequest, HoldLockResponse], /) -> Iterator[HoldLockResponse]:
         """
         For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
@@ -3319,6 +3530,50 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.SERVER_STREAM,
                     ),
                     function=service.watch_prefix,
+                ),
+                "/hedgerow.v1.HedgerowService/Publish": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="Publish",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=PublishRequest,
+                        output=PublishResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.publish,
+                ),
+                "/hedgerow.v1.HedgerowService/Subscribe": EndpointSync.server_stream(
+                    method=MethodInfo(
+                        name="Subscribe",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SubscribeRequest,
+                        output=SubscribeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=service.subscribe,
+                ),
+                "/hedgerow.v1.HedgerowService/WatchFeed": EndpointSync.server_stream(
+                    method=MethodInfo(
+                        name="WatchFeed",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=WatchFeedRequest,
+                        output=WatchFeedResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=service.watch_feed,
+                ),
+                "/hedgerow.v1.HedgerowService/ChangeFeed": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ChangeFeed",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=ChangeFeedRequest,
+                        output=ChangeFeedResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.change_feed,
                 ),
                 "/hedgerow.v1.HedgerowService/HoldLock": EndpointSync.server_stream(
                     method=MethodInfo(
@@ -4173,6 +4428,107 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 output=WatchPrefixResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def publish(
+        self,
+        request: PublishRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PublishResponse:
+        """
+        Sends messages to the current subscribers of their topics. It responds when this node has the messages, waits for no
+        subscriber, and needs no database or leader. The node takes all messages of a request, or none. Do not repeat a
+        request with an unknown outcome.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Publish",
+                service_name="hedgerow.v1.HedgerowService",
+                input=PublishRequest,
+                output=PublishResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def subscribe(
+        self,
+        request: SubscribeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> Iterator[SubscribeResponse]:
+        """
+        Sends the messages of a topic that are published from now on, through any node. The first response confirms the
+        subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
+        first response as a gap.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="Subscribe",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SubscribeRequest,
+                output=SubscribeResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def watch_feed(
+        self,
+        request: WatchFeedRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> Iterator[WatchFeedResponse]:
+        """
+        Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
+        response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
+        again at its position later. If the stream breaks, all its items have ended.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="WatchFeed",
+                service_name="hedgerow.v1.HedgerowService",
+                input=WatchFeedRequest,
+                output=WatchFeedResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def change_feed(
+        self,
+        request: ChangeFeedRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ChangeFeedResponse:
+        """
+        Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
+        call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
+
+        - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ChangeFeed",
+                service_name="hedgerow.v1.HedgerowService",
+                input=ChangeFeedRequest,
+                output=ChangeFeedResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
             ),
             headers=headers,
             timeout_ms=timeout_ms,

@@ -2708,6 +2708,408 @@ class WatchPrefixResponse(Message[_WatchPrefixResponseFields]):
         outage: StreamFailure | None
         elapsed: Duration | None
 
+_PublishRequestFields: TypeAlias = Literal["messages", "publisher", "sequence"]
+
+class PublishRequest(Message[_PublishRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.PublishRequest
+    ```
+
+    Attributes:
+        messages:
+            Maximum 1,000 messages, whose topics and data add up to at most 1 MiB.
+
+            ```proto
+            repeated hedgerow.v1.TopicMessage messages = 1;
+            ```
+        publisher:
+            A random id of the client, maximum 64 bytes. Subscribers get a publisher's requests in the order of `sequence`, even
+            if each request goes to another node. Empty: only requests to the same node keep their order.
+
+            ```proto
+            string publisher = 2;
+            ```
+        sequence:
+            With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
+            Send one request at a time.
+
+            ```proto
+            uint64 sequence = 3;
+            ```
+    """
+
+    __slots__ = ("messages", "publisher", "sequence")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            messages: list[TopicMessage] | None = None,
+            publisher: str = "",
+            sequence: int = 0,
+        ) -> None:
+            pass
+
+        messages: list[TopicMessage]
+        publisher: str
+        sequence: int
+
+_TopicMessageFields: TypeAlias = Literal["topic", "data"]
+
+class TopicMessage(Message[_TopicMessageFields]):
+    """
+    ```proto
+    message hedgerow.v1.TopicMessage
+    ```
+
+    Attributes:
+        topic:
+            1 to 1,024 bytes.
+
+            ```proto
+            string topic = 1;
+            ```
+        data:
+            Maximum 256 KiB.
+
+            ```proto
+            bytes data = 2;
+            ```
+    """
+
+    __slots__ = ("topic", "data")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            topic: str = "",
+            data: bytes = b"",
+        ) -> None:
+            pass
+
+        topic: str
+        data: bytes
+
+_PublishResponseFields: TypeAlias = NoReturn
+
+class PublishResponse(Message[_PublishResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.PublishResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_SubscribeRequestFields: TypeAlias = Literal["topic", "heartbeats"]
+
+class SubscribeRequest(Message[_SubscribeRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SubscribeRequest
+    ```
+
+    Attributes:
+        topic:
+            ```proto
+            string topic = 1;
+            ```
+        heartbeats:
+            Sends an empty response after 8 idle seconds. Set this behind a proxy, which may end idle streams.
+
+            ```proto
+            bool heartbeats = 2;
+            ```
+    """
+
+    __slots__ = ("topic", "heartbeats")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            topic: str = "",
+            heartbeats: bool = False,
+        ) -> None:
+            pass
+
+        topic: str
+        heartbeats: bool
+
+_SubscribeResponseFields: TypeAlias = Literal["gap", "data"]
+
+class SubscribeResponse(Message[_SubscribeResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SubscribeResponse
+    ```
+
+    Attributes:
+        gap:
+            Whether messages before those of this response may be missing.
+
+            ```proto
+            bool gap = 1;
+            ```
+        data:
+            The data of each message. Maximum 1 MiB in all. May be empty.
+
+            ```proto
+            repeated bytes data = 2;
+            ```
+    """
+
+    __slots__ = ("gap", "data")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            gap: bool = False,
+            data: list[bytes] | None = None,
+        ) -> None:
+            pass
+
+        gap: bool
+        data: list[bytes]
+
+_WatchFeedRequestFields: TypeAlias = Literal["add"]
+
+class WatchFeedRequest(Message[_WatchFeedRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.WatchFeedRequest
+    ```
+
+    Attributes:
+        add:
+            The first items, with the limits of `ChangeFeedRequest.add`.
+
+            ```proto
+            repeated hedgerow.v1.FeedItem add = 1;
+            ```
+    """
+
+    __slots__ = ("add",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            add: list[FeedItem] | None = None,
+        ) -> None:
+            pass
+
+        add: list[FeedItem]
+
+_WatchFeedResponseFields: TypeAlias = Literal["ids", "feed", "opened", "log", "prefix", "topic", "failure"]
+
+class WatchFeedResponse(Message[_WatchFeedResponseFields]):
+    """
+    A response without `event` is a heartbeat for all items. It follows 8 idle seconds.
+
+    ```proto
+    message hedgerow.v1.WatchFeedResponse
+    ```
+
+    Attributes:
+        ids:
+            The items that get this event. Ignore those that you have removed.
+
+            ```proto
+            repeated uint32 ids = 1 [packed = true];
+            ```
+        event:
+            ```proto
+            oneof event
+            ```
+    """
+
+    __slots__ = ("ids", "event")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            ids: list[int] | None = None,
+            event: Oneof[Literal["feed"], str] | Oneof[Literal["opened"], FeedItemsOpened] | Oneof[Literal["log"], WatchLogResponse] | Oneof[Literal["prefix"], WatchPrefixResponse] | Oneof[Literal["topic"], SubscribeResponse] | Oneof[Literal["failure"], FeedFailure] | None = None,
+        ) -> None:
+            pass
+
+        ids: list[int]
+        event: Oneof[Literal["feed"], str] | Oneof[Literal["opened"], FeedItemsOpened] | Oneof[Literal["log"], WatchLogResponse] | Oneof[Literal["prefix"], WatchPrefixResponse] | Oneof[Literal["topic"], SubscribeResponse] | Oneof[Literal["failure"], FeedFailure] | None
+
+_FeedItemsOpenedFields: TypeAlias = NoReturn
+
+class FeedItemsOpened(Message[_FeedItemsOpenedFields]):
+    """
+    ```proto
+    message hedgerow.v1.FeedItemsOpened
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_FeedFailureFields: TypeAlias = Literal["message", "detail"]
+
+class FeedFailure(Message[_FeedFailureFields]):
+    """
+    The error with which an item's own stream would have ended.
+
+    ```proto
+    message hedgerow.v1.FeedFailure
+    ```
+
+    Attributes:
+        message:
+            ```proto
+            string message = 1;
+            ```
+        detail:
+            ```proto
+            optional hedgerow.v1.ErrorDetail detail = 2;
+            ```
+    """
+
+    __slots__ = ("message", "detail")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            message: str = "",
+            detail: ErrorDetail | None = None,
+        ) -> None:
+            pass
+
+        message: str
+        detail: ErrorDetail | None
+
+_FeedItemFields: TypeAlias = Literal["id", "log", "prefix", "topic"]
+
+class FeedItem(Message[_FeedItemFields]):
+    """
+    ```proto
+    message hedgerow.v1.FeedItem
+    ```
+
+    Attributes:
+        id:
+            Greater than 0, and than all earlier ids of this feed. The node ignores any other item as a repetition.
+
+            ```proto
+            uint32 id = 1;
+            ```
+        request:
+            `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+
+            ```proto
+            oneof request
+            ```
+    """
+
+    __slots__ = ("id", "request")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            id: int = 0,
+            request: Oneof[Literal["log"], WatchLogRequest] | Oneof[Literal["prefix"], WatchPrefixRequest] | Oneof[Literal["topic"], SubscribeRequest] | None = None,
+        ) -> None:
+            pass
+
+        id: int
+        request: Oneof[Literal["log"], WatchLogRequest] | Oneof[Literal["prefix"], WatchPrefixRequest] | Oneof[Literal["topic"], SubscribeRequest] | None
+
+_ChangeFeedRequestFields: TypeAlias = Literal["feed", "add", "remove"]
+
+class ChangeFeedRequest(Message[_ChangeFeedRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.ChangeFeedRequest
+    ```
+
+    Attributes:
+        feed:
+            From the feed's first response.
+
+            ```proto
+            string feed = 1;
+            ```
+        add:
+            Maximum 1,000 items.
+
+            ```proto
+            repeated hedgerow.v1.FeedItem add = 2;
+            ```
+        remove:
+            Ids of items to end, which the node does before it adds any. Maximum 10,000. Unknown ids are ignored.
+
+            ```proto
+            repeated uint32 remove = 3 [packed = true];
+            ```
+    """
+
+    __slots__ = ("feed", "add", "remove")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            feed: str = "",
+            add: list[FeedItem] | None = None,
+            remove: list[int] | None = None,
+        ) -> None:
+            pass
+
+        feed: str
+        add: list[FeedItem]
+        remove: list[int]
+
+_ChangeFeedResponseFields: TypeAlias = NoReturn
+
+class ChangeFeedResponse(Message[_ChangeFeedResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.ChangeFeedResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
 _HoldLockRequestFields: TypeAlias = Literal["name", "lease_ms", "wait", "hold", "label"]
 
 class HoldLockRequest(Message[_HoldLockRequestFields]):
@@ -6668,7 +7070,7 @@ class DeliveryKind(Enum):
 
 
 _DESC = file_desc(
-    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xf2\x03\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01B\n\n\x08_problemB\t\n\x07_attach"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail")\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process"\x9a\x02\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xea\x01\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01B\x12\n\x10_has_leader_task"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xdc\x02\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\x82\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refusedB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xfc\x01\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03keyB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\x90 \n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
+    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xf2\x03\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01B\n\n\x08_problemB\t\n\x07_attach"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail")\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process"\x9a\x02\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xea\x01\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01B\x12\n\x10_has_leader_task"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xdc\x02\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\x82\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refusedB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xfc\x01\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03keyB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xc1"\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
     [
         duration_pb.desc(),
         timestamp_pb.desc(),
@@ -6727,6 +7129,18 @@ _DESC = file_desc(
         "WatchLogResponse": WatchLogResponse,
         "WatchPrefixRequest": WatchPrefixRequest,
         "WatchPrefixResponse": WatchPrefixResponse,
+        "PublishRequest": PublishRequest,
+        "TopicMessage": TopicMessage,
+        "PublishResponse": PublishResponse,
+        "SubscribeRequest": SubscribeRequest,
+        "SubscribeResponse": SubscribeResponse,
+        "WatchFeedRequest": WatchFeedRequest,
+        "WatchFeedResponse": WatchFeedResponse,
+        "FeedItemsOpened": FeedItemsOpened,
+        "FeedFailure": FeedFailure,
+        "FeedItem": FeedItem,
+        "ChangeFeedRequest": ChangeFeedRequest,
+        "ChangeFeedResponse": ChangeFeedResponse,
         "HoldLockRequest": HoldLockRequest,
         "HoldLockResponse": HoldLockResponse,
         "HoldSemaphoreRequest": HoldSemaphoreRequest,

@@ -92,6 +92,7 @@ export type {
 } from "./api/node.ts";
 export type { Cluster } from "./api/cluster.ts";
 export type { ClusterMember } from "./api/cluster-member.ts";
+export type { Subscription, TopicMessage } from "./api/topics.ts";
 export { Hedgerow } from "./hedgerow.ts";
 export type {
   Mirror,

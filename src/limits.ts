@@ -11,6 +11,11 @@ export const MAX_ID_BYTES = 128;
 export const MAX_BATCH_ENTRIES = 1000;
 /** Maximum bytes of a message or a broadcast, and of its reply. */
 export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+/** Maximum bytes of a topic's message: a sixteenth of a node's ring. */
+export const MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
+/** Maximum messages of one Publish request, and maximum bytes of their topics and data: a quarter of a node's ring. */
+export const MAX_PUBLISH_MESSAGES = 1000;
+export const MAX_PUBLISH_BYTES = 1024 * 1024;
 
 /** Maximum bytes of a log's keys and values. */
 export interface EntryLimits {

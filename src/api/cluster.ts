@@ -21,6 +21,7 @@ import type {
 import type { ClusterSemaphore, HeldLock, Lock, LockOptions, LockTenure } from "./locks.ts";
 import type { MemberInfo } from "./members.ts";
 import type { BroadcastOptions, BroadcastReply, Bytes } from "./messages.ts";
+import type { Subscription } from "./topics.ts";
 import type {
   Mirror,
   MirrorOptions,
@@ -266,6 +267,36 @@ export interface Cluster extends AsyncDisposable {
    * }
    */
   broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]>;
+  /**
+   * Sends a message of at most 256 KiB to the current subscribers of `topic`, on all nodes. Resolves when this node has
+   * the message. It stores nothing, waits for no subscriber, and needs no database or leader. The messages of one node
+   * or client arrive in the order of its calls, and never twice.
+   *
+   * Throws `invalid_argument`, `too_large`, `canceled`, `stopped`. A client also throws `unavailable`, `overloaded`,
+   * `not_supported` at a release before 0.6.0, and `timeout` or `outcome_unknown` if the message may have been sent.
+   *
+   * @example
+   * await cluster.publish("room/7", "hello");
+   */
+  publish(topic: string, data: Bytes, options?: CallOptions): Promise<void>;
+  /**
+   * Subscribes to `topic`, and resolves when a node has confirmed that. The loop then gets each message that is
+   * published, or a gap after it. Load your state after this call, and again after each gap.
+   *
+   * `timeoutMs` limits only the wait for the confirmation. `signal` ends that wait with `canceled`, and the loop without
+   * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable`,
+   * `overloaded`, and `not_supported` at a release before 0.6.0. The loop outlasts any outage, and throws `stopped` when
+   * its node stops or its client closes.
+   *
+   * @example
+   * await using messages = await cluster.subscribe("room/7");
+   * await cluster.publish("room/7", "hello");
+   * for await (const { gap, data } of messages) {
+   *   console.log(gap ? "messages may be missing" : textOf(data));
+   *   break;
+   * }
+   */
+  subscribe(topic: string, options?: CallOptions): Promise<Subscription>;
   /**
    * Returns a named lock, independent of the leader lock. Call `acquire` to get it. Throws `invalid_argument` for a
    * name that begins with `hedge/spindle/`.

@@ -13,4 +13,5 @@ export type * from "./node.ts";
 export type * from "./owners.ts";
 export type * from "./schedules.ts";
 export type * from "./spill.ts";
+export type * from "./topics.ts";
 export type * from "./watches.ts";

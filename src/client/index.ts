@@ -73,6 +73,7 @@ export type {
   Semaphore,
 } from "../api/locks.ts";
 export type { Cluster, ClusterClient } from "../api/cluster.ts";
+export type { Subscription, TopicMessage } from "../api/topics.ts";
 export type { ShardView } from "../hashing/node.ts";
 export { type LogFields, type Logger, silentLogger } from "../observe/logger.ts";
 export type {

@@ -89,6 +89,7 @@ const KINDS = {
   timeZone: TEXT,
   to: TEXT,
   token: TEXT,
+  topic: TEXT,
   transaction: ["an object with if, put, delete", isObject],
   ttl: [
     'a text such as "30s", or a number of milliseconds',

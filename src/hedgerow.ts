@@ -22,6 +22,7 @@ import { KeyUpdater } from "./portable/key-updater.ts";
 import { withClaim, withPermitOf } from "./portable/with-claim.ts";
 import { PEER_BASE } from "./rpc/base-route.ts";
 import type { Isolation } from "./peers/isolation.ts";
+import { rejectAfterTurn } from "./runtime/reject-after-turn.ts";
 import type { CallOptions, Clock } from "./runtime/runtime.ts";
 import type { SpillLimits, SpillStore } from "./api/spill.ts";
 import type * as api from "./api/index.ts";
@@ -656,12 +657,13 @@ export class Hedgerow implements api.HedgerowNode {
       await (this.core.isHandingOver
         ? untilEnded(clock, [resigned], WORK_ERROR_DELAY_MS)
         : resigned);
-      throw error;
+      return rejectAfterTurn(clock, error);
     });
   }
 
   #call<T>(kind: NodeCall, call: () => Promise<T>): Promise<T> {
-    if (this.#stopping !== null && !this.core.isHandingOver) return Promise.reject(stoppedError());
+    if (this.#stopping !== null && !this.core.isHandingOver)
+      return rejectAfterTurn(this.parts.runtime.clock, stoppedError());
     const { counts, inFlight } = this.parts;
     // One async function around all calls: thousands of calls may wait, and each layer costs memory.
     return counts.calls.track(kind, call, inFlight.enter());

@@ -20,7 +20,7 @@ import type { HedgerowClient } from "../api.ts";
 import { withFix } from "../transport/connection.ts";
 import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./claim-calls.ts";
 import type { ClientClaim } from "../lease/client-claim.ts";
-import { rejectAfterTurn } from "../reject-after-turn.ts";
+import { rejectAfterTurn } from "../../runtime/reject-after-turn.ts";
 import { acquireClaim } from "./acquire-claim.ts";
 import { OlderReleaseCheck } from "./older-release-check.ts";
 

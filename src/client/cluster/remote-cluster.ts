@@ -14,7 +14,7 @@ import { KeyUpdater } from "../../portable/key-updater.ts";
 import { withClaim } from "../../portable/with-claim.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
 import type { ConnectOptions, Platform } from "../connect-options.ts";
-import { rejectAfterTurn } from "../reject-after-turn.ts";
+import { rejectAfterTurn } from "../../runtime/reject-after-turn.ts";
 import { withFix } from "../transport/connection.ts";
 import { callOf } from "./client-keys.ts";
 import { memberFromWire } from "./from-wire.ts";

@@ -67,6 +67,14 @@ test.each([
   }),
 );
 
+test.each([`node.withLock("jobs", () => Bun.sleep(5))`, `node.put("a", "1")`])(
+  "a loop repeats %s after each error, then the stop still ends the process",
+  async (call) => {
+    const body = `const node = await start(); for (;;) await ${call}.catch(() => {});`;
+    expect((await endLeader("SIGTERM", body)).end).toBe("SIGTERM");
+  },
+);
+
 test("with the package signal-exit, the node stops and its callback runs", async () => {
   const library = Bun.resolveSync("signal-exit", import.meta.dir);
   const body = `const { onExit } = await import(${JSON.stringify(library)});

@@ -111,6 +111,37 @@ type MethodExamples = {
   watchPrefix: Methods["watchPrefix"];
   /**
    * @example
+   * await client.publish({ messages: [{ topic: "room/7", data: new TextEncoder().encode("hello") }] });
+   */
+  publish: Methods["publish"];
+  /**
+   * @example
+   * // The client continues a broken stream at the next address, with a gap.
+   * for await (const { gap, data } of client.subscribe({ topic: "room/7" })) {
+   *   console.log(gap ? "messages may be missing" : `${data.length} messages`);
+   *   break;
+   * }
+   */
+  subscribe: Methods["subscribe"];
+  /**
+   * @example
+   * const add = [{ id: 1, request: { case: "prefix" as const, value: { prefix: "flags/" } } }];
+   * for await (const { ids, event } of client.watchFeed({ add })) { // `connect` does all this for you
+   *   console.log(ids, event.case);
+   *   if (event.case === "prefix") break;
+   * }
+   */
+  watchFeed: Methods["watchFeed"];
+  /**
+   * @example
+   * for await (const { event } of client.watchFeed({})) {
+   *   if (event.case !== "feed") break;
+   *   await client.changeFeed({ feed: event.value, add: [{ id: 1, request: { case: "topic", value: { topic: "room/7" } } }] });
+   * }
+   */
+  changeFeed: Methods["changeFeed"];
+  /**
+   * @example
    * for await (const { token } of client.holdLock({ name: "nightly", wait: { seconds: 5n } })) {
    *   await client.put({ key: "report", value: "done", fence: { name: "nightly", token } });
    *   break; // releases the lock

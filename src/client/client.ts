@@ -9,6 +9,7 @@ import type { HedgerowClient } from "./api.ts";
 import { Calls } from "./transport/calls.ts";
 import { reopenedWhenRefused } from "./transport/resumed-stream.ts";
 import { BATCH_METHODS } from "./transport/sharing/call-kinds.ts";
+import { subscribe } from "./transport/subscribe.ts";
 import { watchLog } from "./transport/watch-log.ts";
 import { watchPrefix } from "./transport/watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./client-options.ts";
@@ -48,6 +49,8 @@ function functionOf(calls: Calls, clock: Clock, method: DescMethod): Call {
     if (method === HedgerowService.method.watchLog) return watchLog(calls, clock, request, options);
     if (method === HedgerowService.method.watchPrefix)
       return watchPrefix(calls, clock, request, options);
+    if (method === HedgerowService.method.subscribe)
+      return subscribe(calls, clock, request, options);
     if (method === HedgerowService.method.watchMembers) {
       const { watchMembers } = HedgerowService.method;
       return reopenedWhenRefused(clock, () => calls.stream(watchMembers, [request], options));

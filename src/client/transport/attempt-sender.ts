@@ -28,6 +28,8 @@ import type { SharedRequests } from "./sharing/shared-requests.ts";
 const WITH_HEARTBEATS: ReadonlySet<DescMethod> = new Set([
   HedgerowService.method.watchLog,
   HedgerowService.method.watchPrefix,
+  HedgerowService.method.subscribe,
+  HedgerowService.method.watchFeed,
   HedgerowService.method.watchAttachment,
 ]);
 

@@ -15,7 +15,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import { type CallMessage, NO_BYTES, ZERO_COPY_BYTES } from "./link/frames.ts";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { decode, encode } from "../rpc/codec.ts";
-import { type MessageFields, PlainCodec } from "../rpc/plain-codec.ts";
+import { encodeFast, type MessageFields, PlainCodec } from "../rpc/plain-codec.ts";
 
 /** A method, with data that all its calls share. */
 export interface CallTarget {
@@ -150,7 +150,7 @@ export function encodeCallMessage<T extends DescMessage>(
   const isLarge = data instanceof Uint8Array && data.length >= ZERO_COPY_BYTES;
   const field = isLarge ? schema.field.data : undefined;
   if (!isLarge || field === undefined) {
-    const body = PlainCodec.of(schema).encode(given as MessageFields) ?? encode(schema, given);
+    const body = encodeFast(schema, given);
     return { prefix: NO_BYTES, body, length: body.length };
   }
   const prefix = new BinaryWriter()

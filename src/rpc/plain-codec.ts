@@ -1,6 +1,14 @@
-import { create, type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  type MessageInitShape,
+  type MessageShape,
+  ScalarType,
+} from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
 import { FeatureSet_FieldPresence } from "@bufbuild/protobuf/wkt";
+import { decode, encode } from "./codec.ts";
 import { FieldReader } from "./message-wire.ts";
 import { MAX_PLAIN_BYTES, PlainWriter } from "./plain-writer.ts";
 
@@ -43,6 +51,19 @@ interface PlainField {
 const codecs = new Map<DescMessage, PlainCodec>();
 const writer = new PlainWriter();
 
+/** Works like `encode`, and is faster for a plain message. */
+export function encodeFast<T extends DescMessage>(
+  schema: T,
+  given: MessageInitShape<T>,
+): Uint8Array<ArrayBuffer> {
+  return PlainCodec.of(schema).encode(given as MessageFields) ?? encode(schema, given);
+}
+
+/** Works like `decode`, and is faster for a plain message. */
+export function decodeFast<T extends DescMessage>(schema: T, bytes: Uint8Array): MessageShape<T> {
+  return (PlainCodec.of(schema).decode(bytes) as MessageShape<T> | null) ?? decode(schema, bytes);
+}
+
 /**
  * Encodes and decodes the plain messages of one type: those up to 64 KiB that use only the types of `PlainType`, with
  * whole numbers from 0 to 2^32 - 1. For them, the writers, views and copies of protobuf's own codec cost as much as the
@@ -75,7 +96,7 @@ export class PlainCodec {
   }
 
   /** Takes a message or its fields. Returns null if it is not plain, or a value does not fit its field. */
-  encode(message: MessageFields): Uint8Array | null {
+  encode(message: MessageFields): Uint8Array<ArrayBuffer> | null {
     writer.clear();
     return this.#write(message) ? writer.copy() : null;
   }

@@ -21,7 +21,7 @@ export class PlainWriter {
   }
 
   /** The bytes written since `clear`. */
-  copy(): Uint8Array {
+  copy(): Uint8Array<ArrayBuffer> {
     return this.#bytes.slice(0, this.#at);
   }
 

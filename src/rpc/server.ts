@@ -4,10 +4,11 @@ import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { pathOfUrl } from "./base-route.ts";
 import { readBody } from "./read-body.ts";
-import { decode, decodeJson, encode, encodeJson } from "./codec.ts";
+import { decodeJson, encodeJson } from "./codec.ts";
 import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
 import { errorResponse, handlerError } from "./errors.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_CALL_BYTES, MAX_TIMEOUT_MS } from "./limits.ts";
+import { decodeFast, encodeFast } from "./plain-codec.ts";
 import type { PeerRoute, ServedCall } from "./port.ts";
 import type { ReplyReservation } from "./unsent-replies.ts";
 import type { MethodTraffic, Traffic } from "./traffic.ts";
@@ -181,9 +182,9 @@ function messageRoute({ method, handle }: PeerRoute, traffic?: MethodTraffic): B
     path: pathOf(method),
     traffic,
     async serve({ body, format, call }) {
-      const message = (format === "proto" ? decode : decodeJson)(method.input, body);
+      const message = (format === "proto" ? decodeFast : decodeJson)(method.input, body);
       const reply = (await call.within(() => handle(message, call))) as Message;
-      return (format === "proto" ? encode : encodeJson)(method.output, reply);
+      return (format === "proto" ? encodeFast : encodeJson)(method.output, reply);
     },
   };
 }

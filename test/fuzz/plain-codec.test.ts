@@ -3,6 +3,7 @@ import { type DescMessage, toBinary } from "@bufbuild/protobuf";
 import { file_hedgerow_v1_broadcasts } from "../../src/gen/hedgerow/v1/broadcasts_pb.ts";
 import { file_hedgerow_v1_claims } from "../../src/gen/hedgerow/v1/claims_pb.ts";
 import { file_hedgerow_v1_gossip } from "../../src/gen/hedgerow/v1/gossip_pb.ts";
+import { file_hedgerow_v1_hedgerow } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import {
   CommitRequestSchema,
   CommitResponseSchema,
@@ -65,11 +66,12 @@ for (const [schema, plain] of [
   });
 }
 
-/** The requests and responses of all calls between nodes. */
-const PEER_MESSAGES = [
+/** The requests and responses of all calls, between nodes and of clients. */
+const MESSAGES = [
   file_hedgerow_v1_broadcasts,
   file_hedgerow_v1_claims,
   file_hedgerow_v1_gossip,
+  file_hedgerow_v1_hedgerow,
   file_hedgerow_v1_log,
   file_hedgerow_v1_owners,
   file_hedgerow_v1_peer,
@@ -78,9 +80,9 @@ const PEER_MESSAGES = [
   .flatMap(({ services }) => services.flatMap(({ methods }) => methods))
   .flatMap(({ input, output }) => [input, output]);
 
-test("any message between nodes has the same bytes and fields as with protobuf's codec", async () => {
+test("any message of a call has the same bytes and fields as with protobuf's codec", async () => {
   await rounds(1_000, (prng) => {
-    const schema = prng.pick(PEER_MESSAGES);
+    const schema = prng.pick(MESSAGES);
     const message = randomMessage(prng, schema);
     const bytes = toBinary(schema, message);
     const encoded = PlainCodec.of(schema).encode(message) ?? bytes;

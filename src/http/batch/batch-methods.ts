@@ -4,8 +4,7 @@ import { Deadlines } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { BatchSizes } from "../../node/batch-sizes.ts";
-import { decode, encode } from "../../rpc/codec.ts";
-import { type MessageFields, PlainCodec } from "../../rpc/plain-codec.ts";
+import { decodeFast, encodeFast, type MessageFields } from "../../rpc/plain-codec.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
 import type { CallContext } from "../connect/call-context.ts";
@@ -69,14 +68,11 @@ export function batchKinds(
   );
 }
 
-/** Decodes the requests of a carried method, and encodes its responses. Protobuf's own codec gets those that are not plain. */
+/** Decodes the requests of a carried method, and encodes its responses. */
 export function codingOf({ input, output }: DescMethod): Omit<CarriedMethod, "handle"> {
-  const requests = PlainCodec.of(input);
-  const responses = PlainCodec.of(output);
   return {
-    decodeRequest: (bytes) => requests.decode(bytes) ?? decode(input, bytes),
-    encodeResponse: (response) =>
-      responses.encode(response as MessageFields) ?? encode(output, response as MessageFields),
+    decodeRequest: (bytes) => decodeFast(input, bytes),
+    encodeResponse: (response) => encodeFast(output, response as MessageFields),
   };
 }
 

@@ -75,6 +75,7 @@ const TOOLS = {
   haproxy: debian("haproxy"),
   ip: debian("iproute2", "ip"),
   kubectl: debian("kubernetes-client", "kubectl"),
+  nats: debian("nats-server"),
   nft: debian("nftables", "nft"),
   nginx: debian("nginx"),
   openssl: debian("openssl"),

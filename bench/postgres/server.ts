@@ -12,8 +12,12 @@ const TMPFS = 0x01021994;
 export async function startPostgres(): Promise<PostgresServer> {
   if (findPostgres() === null)
     throw new NotHere("there is no PostgreSQL: apt-get install postgresql");
-  if (statfsSync(tmpdir()).type === TMPFS)
-    throw new NotHere(`${tmpdir()} is in memory, so commits are free: set TMPDIR to a disk`);
+  const folder = process.env.TEST_POSTGRES_FOLDER ?? tmpdir();
+  if (statfsSync(folder).type === TMPFS) {
+    throw new NotHere(
+      `${folder} is in memory, so commits are free: set TEST_POSTGRES_FOLDER to a folder on a disk`,
+    );
+  }
   return PostgresServer.start({ fsync: "on", full_page_writes: "on", shared_buffers: "'256MB'" });
 }
 

@@ -52,7 +52,7 @@ async function checkGenerated(language: string, generator: Generator): Promise<O
 async function checkPython(): Promise<Outcome> {
   const programs = [
     ...new Bun.Glob(
-      "{bench/contenders,deploy/compose/service,examples/*,test/client-rules/runners,test/interop/attach-trial,test/interop/client-trial,test/interop/test-nodes,test/interop/update-trial}/*.py",
+      "{bench/contenders,deploy/compose/service,examples/*,test/client-rules/runners,test/interop/attach-trial,test/interop/client-trial,test/interop/test-nodes,test/interop/update-trial,test/process/measured/watch-load}/*.py",
     ).scanSync(root),
   ];
   const paths = ["src", "tests", ...programs.map((path) => join(root, path))];

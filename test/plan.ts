@@ -82,7 +82,13 @@ const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
-const LONG_LOADS = inFolder("process/measured", "expiring-keys", "steady-load", "transfer");
+const LONG_LOADS = inFolder(
+  "process/measured",
+  "expiring-keys",
+  "many-watches",
+  "steady-load",
+  "transfer",
+);
 const FAIL_OVER_TIMES = inFolder(
   "process",
   "drill",
@@ -351,7 +357,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [MEASURED, "test/process/releases/clients.test.ts"],
     except: LONG_LOADS,
     lanes: 1,
-    needs: CLIENT_NEEDS,
+    needs: ["nats", "redis", ...CLIENT_NEEDS],
     isLong: true,
     isTimed: true,
   },

@@ -1,13 +1,14 @@
-// The programs of `bench client`. A driver's last argument is a Job. It prepares the work and prints `{}`. For each line of
+// The programs of `bench client`. A driver's last argument is a job. It prepares the work and prints `{}`. For each line of
 // seconds on stdin it then prints a Sample, as one line of JSON. It exits with 1 if a call fails or the work was not done.
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
-import { $ } from "bun";
+import { $, type Subprocess } from "bun";
 import { installPythonClient } from "../test/kit/python.ts";
-import { RELEASE_57A2479A } from "../test/kit/released.ts";
+import type { Release } from "../test/kit/released.ts";
 import { hedgerowBinary } from "./binary.ts";
 import type { Job, WorkName } from "./contenders/client-work.ts";
+import type { TopicJob } from "./contenders/topic-work.ts";
 import { NotHere, type Running, type Sample } from "./harness.ts";
 import {
   killProcess,
@@ -24,6 +25,10 @@ export type BuildDriver = (root: string) => Promise<readonly string[]>;
 type PythonStyle = "threads" | "asyncio";
 /** Only the Go driver has the work `to owner`, for `bench attach`. */
 type DriverJob = Omit<Job, "work"> & { readonly work: WorkName | "to owner" };
+
+export interface Driver extends Running {
+  readonly process: Subprocess;
+}
 
 const CONTENDERS = join(import.meta.dir, "contenders");
 /** Maximum time for a driver's preparation, or beyond the end of a round. */
@@ -44,12 +49,12 @@ export function cached<T>(build: (root: string) => Promise<T>): (root: string) =
 /** Builds today's binary if it is stale. All cases of a run then measure the same one. */
 export const buildBinary = cached(hedgerowBinary);
 
-/** Extracts and builds 57a2479a, unless an earlier run has. Returns its source tree, with the binary `dist/hedgerow`. */
-export async function buildRelease(): Promise<string> {
-  const root = join(outputOf(repository), RELEASE_57A2479A.name);
+/** Extracts and builds a release, unless an earlier run has. Returns its source tree, with the binary `dist/hedgerow`. */
+export async function buildRelease(release: Release): Promise<string> {
+  const root = join(outputOf(repository), release.name);
   if (await Bun.file(join(root, "dist/hedgerow")).exists()) return root;
   await removeFolder(root);
-  await RELEASE_57A2479A.extract(root, "clients", "scripts", "bun.lock");
+  await release.extract(root, "clients", "scripts", "bun.lock");
   await $`${process.execPath} scripts/build.ts`.cwd(root).quiet();
   return root;
 }
@@ -83,11 +88,11 @@ export function nodeProgram(file: string): BuildDriver {
   });
 }
 
-/** `subfolder`: the program's folder within the module on-go. */
-export function goProgram(subfolder: string): BuildDriver {
+/** `subfolder`: the program's folder within its module. */
+export function goProgram(subfolder: string, moduleFolder = "on-go"): BuildDriver {
   return cached(async (root) => {
     requireProgram("go", "golang-go");
-    const folder = join(CONTENDERS, "on-go");
+    const folder = join(CONTENDERS, moduleFolder);
     const program = join(outputOf(root), basename(join(folder, subfolder)));
     const module = `${program}.mod`;
     await Bun.write(module, Bun.file(join(folder, "go.mod")));
@@ -114,7 +119,10 @@ export function pythonDriver(style: PythonStyle): BuildDriver {
 }
 
 /** Starts a driver, and waits until it has prepared its work. */
-export async function startDriver(command: readonly string[], job: DriverJob): Promise<Running> {
+export async function startDriver(
+  command: readonly string[],
+  job: DriverJob | TopicJob,
+): Promise<Driver> {
   const child = Bun.spawn([...command, JSON.stringify(job)], { stdin: "pipe", stderr: "inherit" });
   track(child);
   const lines = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();
@@ -130,6 +138,7 @@ export async function startDriver(command: readonly string[], job: DriverJob): P
   };
   await nextSample(0);
   return {
+    process: child,
     async measure(seconds) {
       await child.stdin.write(`${seconds}\n`);
       return { ...(await nextSample(seconds)), clientMb: await peakMemoryMb(child) };

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import type { Subprocess } from "bun";
-import { RELEASE_57A2479A } from "../test/kit/released.ts";
+import { RELEASE_91C23CB3 } from "../test/kit/released.ts";
+import { leaderOf, startMembers, type StartStore } from "./client-cluster.ts";
 import {
   type BuildDriver,
   buildBinary,
@@ -13,24 +14,16 @@ import {
 } from "./client-drivers.ts";
 import { type ClientFigure, figuresTable } from "./client-figures.ts";
 import { clientPicture } from "./client-picture.ts";
+import { topicCases } from "./client-topics.ts";
 import type { Job, WorkName } from "./contenders/client-work.ts";
-import { type NodeStore, newFile } from "./contenders/node.ts";
+import { newFile } from "./contenders/node.ts";
 import type { Member } from "./failover/cluster.ts";
 import { etcdMembers, hedgerowMembers } from "./failover/members.ts";
 import type { Benchmark, Case, CaseResult, Contender, Metric, Running, Target } from "./harness.ts";
 import { THROUGHPUT } from "./pair.ts";
-import {
-  killProcess,
-  peakMemoryMb,
-  removeFolder,
-  repository,
-  scratchFolder,
-  startProgram,
-  waitUntil,
-} from "./processes.ts";
+import { peakMemoryMb, removeFolder, repository, scratchFolder } from "./processes.ts";
 import { atLeastOf, atMostTimes } from "./targets.ts";
 
-type StartStore = (stack: AsyncDisposableStack) => Promise<NodeStore>;
 type Load = Pick<Job, "work" | "callers" | "watchers">;
 
 interface Language {
@@ -46,7 +39,7 @@ const OURS = "ours";
 const OURS_WITH_64 = "ours, 64 callers";
 const UNSHARED = "ours, no shared requests";
 const ETCD = "etcd";
-const RELEASED = RELEASE_57A2479A.name;
+const RELEASED = RELEASE_91C23CB3.name;
 const GENERATED = "generated";
 const CPU: Metric = { key: "cpuUs", title: "client CPU µs", digits: 0 };
 const MEMORY: readonly Metric[] = [
@@ -77,13 +70,21 @@ const ALL_LOADS: readonly Load[] = [
   { work: "hand-over", callers: 1, watchers: 0 },
 ];
 
-const WATCHES_OF_ETCD = { "watch, 1 watcher": 0.7, "watch, 200 watchers": 0.8 };
+/** One call after each pause of 100 ms, at nodes that have not compiled their code yet. */
+const SELDOM_CALLS: readonly WorkName[] = ["seldom put", "seldom get", "seldom lock"];
+const LOADS_BESIDE_ETCD: readonly Load[] = [
+  ...ALL_LOADS,
+  { work: "watch by clients", callers: 1, watchers: 200 },
+  ...SELDOM_CALLS.map((work) => ({ work, callers: 1, watchers: 0 })),
+];
+
+const WATCHES_OF_ETCD = { "watch, 1 watcher": 0.7, "watch, 200 watchers": 1.1 };
 const LANGUAGES: readonly Language[] = [
   {
     name: "Go",
     build: buildGoDriver,
     warmUpSeconds: 2,
-    loads: ALL_LOADS,
+    loads: LOADS_BESIDE_ETCD,
     ofEtcd: {
       "put, 1 caller": 1,
       "get, 1 caller": 1,
@@ -102,7 +103,7 @@ const LANGUAGES: readonly Language[] = [
     name: "Node",
     build: buildNodeDriver,
     warmUpSeconds: 4, // Node compiles for that long
-    loads: ALL_LOADS,
+    loads: LOADS_BESIDE_ETCD,
     ofEtcd: {
       "put, 64 callers": 2,
       "get, 64 callers": 2.5,
@@ -126,8 +127,14 @@ const LANGUAGES: readonly Language[] = [
   },
 ];
 
+/** Whether a pause sets the rate of the work. Only its delay is then measured. */
+function isPaced(work: WorkName): boolean {
+  return work === "hand-over" || SELDOM_CALLS.includes(work);
+}
+
 function titleOf({ work, callers, watchers }: Load): string {
-  if (work === "hand-over") return work;
+  if (isPaced(work)) return work;
+  if (work === "watch by clients") return `watch, ${watchers} clients`;
   const [count, noun] = work === "watch" ? [watchers, "watcher"] : [callers, "caller"];
   return `${work}, ${count} ${noun}${count === 1 ? "" : "s"}`;
 }
@@ -136,7 +143,7 @@ function caseTitle(language: Language, load: Load): string {
   return `${language.name}, ${titleOf(load)}`;
 }
 
-/** Returns Hedgerow's rate in each measured case. A hand-over has no rate. */
+/** Returns Hedgerow's rate in each measured case. Paced work has no rate. */
 function figuresOf(results: readonly CaseResult[]): ClientFigure[] {
   const figures: ClientFigure[] = [];
   for (const language of LANGUAGES) {
@@ -147,7 +154,7 @@ function figuresOf(results: readonly CaseResult[]): ClientFigure[] {
       if (perSecond === undefined) continue;
       figures.push({
         language: language.name,
-        work: load.work === "watch" ? titleOf(load) : load.work,
+        work: load.watchers > 0 ? titleOf(load) : load.work,
         callers: load.callers,
         perSecond,
         ofEtcd: result?.baseline === ETCD ? (ours?.ratio ?? null) : null,
@@ -160,15 +167,13 @@ function figuresOf(results: readonly CaseResult[]): ClientFigure[] {
 function targetsOf({ ofEtcd }: Language, load: Load): Target[] {
   const { work, callers } = load;
   if (MIXED_CALLS.includes(work)) return [atLeastOf(OURS, 1, UNSHARED)];
+  if (SELDOM_CALLS.includes(work)) return [atMostTimes(OURS, 1, RELEASED, "p50Ms")];
   const targets: Target[] = [];
   const share = ofEtcd?.[titleOf(load)];
   if (share !== undefined) targets.push(atLeastOf(OURS, share, ETCD));
   if (work === "hand-over") return ofEtcd ? [atMostTimes(OURS, 1.5, ETCD, "p50Ms")] : [];
-  if (callers === 1) targets.push(atLeastOf(OURS, 0.9, RELEASED));
+  if (callers <= 64) targets.push(atLeastOf(OURS, callers === 1 ? 1 : 0.9, RELEASED));
   if (callers === 640) targets.push(atLeastOf(OURS, 0.8, OURS_WITH_64));
-  if (callers === 64 && ofEtcd === undefined && (work === "put" || work === "get")) {
-    targets.push(atMostTimes(OURS, 0.5, RELEASED, "cpuUs"));
-  }
   if (work === "put" && callers <= 64) {
     targets.push(...["p50Ms", "cpuUs"].map((key) => atMostTimes(OURS, 1.2, GENERATED, key)));
   }
@@ -180,12 +185,6 @@ function baselineOf({ ofEtcd }: Language, { work }: Load): string {
   return ofEtcd ? ETCD : RELEASED;
 }
 
-/** Returns the number of the member that all know as their leader. */
-async function leaderOf(members: readonly Member[]): Promise<number | null> {
-  const known = await Promise.all(members.map((member) => member.leader()));
-  return known.every((leader) => leader === known[0]) ? (known[0] ?? null) : null;
-}
-
 /** Starts three new members, and a driver that calls a follower. */
 async function startAtFollower(
   command: readonly string[],
@@ -194,14 +193,7 @@ async function startAtFollower(
 ): Promise<Running> {
   await using stack = new AsyncDisposableStack();
   const members = await newMembers(stack);
-  const start = async (member: Member): Promise<Subprocess> =>
-    stack.adopt(await startProgram(member.command, member), killProcess);
-  const processes = await Promise.all(members.map(start));
-  let leader: number | null = null;
-  await waitUntil("a leader", 30_000, async () => {
-    leader = await leaderOf(members);
-    return leader !== null;
-  });
+  const { processes, leader } = await startMembers(members, stack);
   const follower = leader === 0 ? 1 : 0;
   const { url } = members[follower] as Member;
   const driver = stack.use(await startDriver(command, { ...job, url }));
@@ -225,7 +217,7 @@ function contendersOf(language: Language, load: Load, startStore: StartStore): C
       async (stack) => hedgerowMembers(await startStore(stack), await buildBinary(repository)),
     );
   const startReleased = async (): Promise<Running> => {
-    const root = await buildRelease();
+    const root = await buildRelease(RELEASE_91C23CB3);
     return startAtFollower(
       await language.build(root),
       { ...load, client: "hedgerow" },
@@ -260,18 +252,19 @@ function contendersOf(language: Language, load: Load, startStore: StartStore): C
 export function clientBenchmark(store: string, startStore: StartStore): Benchmark {
   const caseOf = (language: Language, load: Load): Case => ({
     title: caseTitle(language, load),
-    // The holder's pause sets the rate of hand-overs.
-    metrics: [...THROUGHPUT.slice(load.work === "hand-over" ? 1 : 0), CPU, ...MEMORY],
-    warmUpSeconds: language.warmUpSeconds,
+    metrics: [...THROUGHPUT.slice(isPaced(load.work) ? 1 : 0), CPU, ...MEMORY],
+    warmUpSeconds: SELDOM_CALLS.includes(load.work) ? 0 : language.warmUpSeconds,
     startsTogether: true,
     baseline: baselineOf(language, load),
     contenders: contendersOf(language, load, startStore),
     targets: targetsOf(language, load),
   });
   return {
-    summary:
-      "keys, locks and watches through each language's client, at a follower of three members",
-    cases: LANGUAGES.flatMap((language) => language.loads.map((load) => caseOf(language, load))),
+    summary: "keys, locks, watches and topics through each language's client, with three members",
+    cases: [
+      ...LANGUAGES.flatMap((language) => language.loads.map((load) => caseOf(language, load))),
+      ...topicCases(startStore),
+    ],
     overview(results) {
       const figures = figuresOf(results);
       return figures.length === 0 ? null : figuresTable(figures);

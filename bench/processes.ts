@@ -7,6 +7,8 @@ import { NotHere } from "./harness.ts";
 export const repository = join(import.meta.dir, "..");
 const START_DEADLINE_MS = 20_000;
 const STOP_DEADLINE_MS = 5_000;
+/** Linux' unit of processor time in /proc. */
+const TICK_US = 10_000;
 
 const alive = new Set<Subprocess>();
 // Ends all started processes with the benchmark.
@@ -79,6 +81,14 @@ export async function peakMemoryMb({ pid }: Subprocess): Promise<number> {
   if (process.platform !== "linux") return Number.NaN;
   const status = await readFile(`/proc/${pid}/status`, "utf8");
   return (Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
+}
+
+/** Processor time of all threads of a process since its start, in µs. NaN on other systems than Linux. */
+export async function processorTimeUs({ pid }: Subprocess): Promise<number> {
+  if (process.platform !== "linux") return Number.NaN;
+  const stat = await readFile(`/proc/${pid}/stat`, "utf8");
+  const [userTicks, systemTicks] = stat.slice(stat.lastIndexOf(")")).split(" ").slice(12);
+  return (Number(userTicks) + Number(systemTicks)) * TICK_US;
 }
 
 /** Polls until the condition is true. */

@@ -1,4 +1,4 @@
-// The kinds of work of `bench client`, and their measurement. on-go/work.go and on_python.py have the same.
+// The kinds of work of `bench client`, and their measurement. on-go/work.go has the same, and on_python.py most of them.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Sample } from "../harness.ts";
 import { Histogram } from "../histogram.ts";
@@ -11,6 +11,10 @@ export type WorkName =
   | "new lock"
   | "used lock"
   | "watch"
+  | "watch by clients"
+  | "seldom put"
+  | "seldom get"
+  | "seldom lock"
   | "hand-over"
   | "beside waits"
   | "beside 2 MiB";
@@ -51,6 +55,9 @@ export interface Client {
   watch(prefix: string, onValue: (value: string) => void): Promise<unknown>;
 }
 
+/** Creates another client of the job's node. */
+type Connect = () => Promise<Client>;
+
 /** `n` counts a caller's calls from 0, through all rounds. */
 type Step = (caller: number, n: number) => Promise<unknown>;
 
@@ -69,6 +76,8 @@ const USED_NAMES = 256;
 const FILLERS = 64;
 /** Time for a waiter to join the queue. etcd takes up to 100 ms to catch up a new watch, and notifies late until then. */
 const HOLD_MS = 150;
+/** The pause of a seldom caller, after which its connection is still open but the processors are idle. */
+const SELDOM_MS = 100;
 /** A fixed pace gives all contenders the same load beside their calls. */
 const BESIDE_MS = 250;
 const WAIT_MS = 5_000;
@@ -82,7 +91,7 @@ const valueAt = (n: number): string => String(n).padStart(64, "v");
 const ownName = (job: Job, count: number, caller: number, n: number): string =>
   `name/${(n * job.callers + caller) % count}`;
 
-function check(isSo: boolean, problem: string): asserts isSo {
+export function check(isSo: boolean, problem: string): asserts isSo {
   if (!isSo) throw new Error(`the work was not done: ${problem}`);
 }
 
@@ -115,6 +124,38 @@ function lockWork(job: Job, client: Client, other: Client, names: number): Work 
   };
 }
 
+function putWork(job: Job, client: Client, other: Client): Work {
+  return {
+    call: (caller, n) => client.put(ownName(job, KEYS, caller, n), valueAt(n)),
+    verify: (caller, n) => read(other, ownName(job, KEYS, caller, n), n),
+  };
+}
+
+/** `watcherClient` returns the client of each watcher. */
+async function watchWork(job: Job, client: Client, watcherClient: Connect): Promise<Work> {
+  let [missing, onAll] = [0, (): void => {}];
+  await inParallel(job.watchers, async () => {
+    let next = 0;
+    await (
+      await watcherClient()
+    ).watch("name/", (value) => {
+      check(value === valueAt(next++), "a watcher got a wrong value");
+      if (--missing === 0) onAll();
+    });
+  });
+  return {
+    call(caller, n) {
+      missing = job.watchers;
+      const delivered = new Promise<void>((resolve) => {
+        onAll = resolve;
+      });
+      return Promise.all([client.put(ownName(job, KEYS, caller, n), valueAt(n)), delivered]);
+    },
+  };
+}
+
+const seldom = (work: Work): Work => ({ ...work, before: () => sleep(SELDOM_MS) });
+
 /** Waits for a lock, which `holder` keeps for WAIT_MS. */
 async function waitForHolder(waiter: Client, holder: Client, name: string): Promise<void> {
   const release = await holder.lock(name);
@@ -138,14 +179,13 @@ async function runBeside({ beside }: Work, seconds: number): Promise<void> {
   } while (Math.max(dueAt, performance.now()) < started + seconds * 1_000);
 }
 
-/** Each one prepares its work. `other` is a second client of the same node. */
-const WORKS: Record<WorkName, (job: Job, client: Client, other: Client) => Promise<Work>> = {
+/** `other` is a second client of the same node. */
+type PrepareWork = (job: Job, client: Client, other: Client, connect: Connect) => Promise<Work>;
+
+const WORKS: Record<WorkName, PrepareWork> = {
   async put(job, client, other) {
     await fill(KEYS, (i) => client.put(`name/${i}`, FIRST_VALUE));
-    return {
-      call: (caller, n) => client.put(ownName(job, KEYS, caller, n), valueAt(n)),
-      verify: (caller, n) => read(other, ownName(job, KEYS, caller, n), n),
-    };
+    return putWork(job, client, other);
   },
   async get(job, client) {
     await fill(KEYS, (i) => client.put(`name/${i}`, valueAt(i)));
@@ -183,25 +223,14 @@ const WORKS: Record<WorkName, (job: Job, client: Client, other: Client) => Promi
     await fill(USED_NAMES, async (i) => (await client.lock(`name/${i}`))());
     return lockWork(job, client, other, USED_NAMES);
   },
-  async watch(job, client) {
-    let [missing, onAll] = [0, (): void => {}];
-    await inParallel(job.watchers, () => {
-      let next = 0;
-      return client.watch("name/", (value) => {
-        check(value === valueAt(next++), "a watcher got a wrong value");
-        if (--missing === 0) onAll();
-      });
-    });
-    return {
-      call(caller, n) {
-        missing = job.watchers;
-        const delivered = new Promise<void>((resolve) => {
-          onAll = resolve;
-        });
-        return Promise.all([client.put(ownName(job, KEYS, caller, n), valueAt(n)), delivered]);
-      },
-    };
+  watch: (job, client) => watchWork(job, client, async () => client),
+  "watch by clients": (job, client, _, connect) => watchWork(job, client, connect),
+  "seldom put": async (job, client, other) => seldom(putWork(job, client, other)),
+  async "seldom get"(_, client) {
+    await client.put("name", valueAt(0));
+    return seldom({ call: () => read(client, "name", 0) });
   },
+  "seldom lock": async (job, client, other) => seldom(lockWork(job, client, other, Infinity)),
   async "hand-over"(_, client, other) {
     const wait = (by: Client): Promise<Release> => by.waitForLock?.("name") ?? by.lock("name");
     let release = await wait(client);
@@ -230,10 +259,10 @@ const WORKS: Record<WorkName, (job: Job, client: Client, other: Client) => Promi
       },
     };
   },
-  async "beside 2 MiB"(job, client, other) {
+  async "beside 2 MiB"(job, client, other, connect) {
     let n = 0;
     return {
-      ...(await WORKS.transaction(job, client, other)),
+      ...(await WORKS.transaction(job, client, other, connect)),
       async beside() {
         const value = String(n++).padStart(LARGE_VALUE_LENGTH, "v");
         await client.put("large", value);
@@ -246,10 +275,9 @@ const WORKS: Record<WorkName, (job: Job, client: Client, other: Client) => Promi
 /** Prepares the job's work. Returns a function that measures one round, in a closed loop, and verifies it. */
 export async function prepareWork(
   job: Job,
-  client: Client,
-  other: Client,
+  connect: Connect,
 ): Promise<(seconds: number) => Promise<Sample>> {
-  const work = await WORKS[job.work](job, client, other);
+  const work = await WORKS[job.work](job, await connect(), await connect(), connect);
   const counts = new Array<number>(job.callers).fill(0);
   return async (seconds) => {
     const latencies = new Histogram();

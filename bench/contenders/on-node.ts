@@ -66,7 +66,8 @@ async function connectGenerated(baseUrl: string): Promise<Client> {
 
 async function connectEtcd(hosts: string): Promise<Client> {
   const { Etcd3, EtcdLockFailedError } = await import("etcd3");
-  const etcd = new Etcd3({ hosts });
+  // By default all clients of a process share one connection.
+  const etcd = new Etcd3({ hosts, grpcOptions: { "grpc.use_local_subchannel_pool": 1 } });
   const lease: Lease = etcd.lease(TTL_SECONDS, { autoKeepAlive: false });
   const leaseId = await lease.grant();
   const lock = async (name: string): Promise<Release> => {
@@ -119,7 +120,7 @@ const open = {
   generated: connectGenerated,
   etcd: connectEtcd,
 }[job.client];
-const measure = await prepareWork(job, await open(job.url), await open(job.url));
+const measure = await prepareWork(job, () => open(job.url));
 console.log("{}");
 for await (const seconds of createInterface({ input: process.stdin })) {
   console.log(JSON.stringify(await measure(Number(seconds))));

@@ -35,9 +35,14 @@ async function post(
 export async function hedgerowMembers(
   { store, emulator }: NodeStore,
   program?: string,
+  count = NODES.length,
 ): Promise<Member[]> {
   const binary = program ?? (await hedgerowBinary());
-  const nodes = NODES.map(() => ({ store, peerPort: freePort(), httpPort: freePort() }));
+  const nodes = Array.from({ length: count }, () => ({
+    store,
+    peerPort: freePort(),
+    httpPort: freePort(),
+  }));
   return nodes.map((node) => {
     const url = `http://127.0.0.1:${node.httpPort}`;
     const api = `${url}/hedgerow.v1.HedgerowService`;

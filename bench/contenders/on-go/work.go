@@ -21,6 +21,7 @@ const (
 	newNames         = math.MaxInt
 	fillers          = 64
 	hold             = 150 * time.Millisecond
+	seldomPause      = 100 * time.Millisecond
 	besidePace       = 250 * time.Millisecond
 	waitTime         = 5 * time.Second
 	largeValueLength = 2 << 20
@@ -85,6 +86,36 @@ func transactionWork(j job, c, other client) work {
 	}
 }
 
+func putWork(j job, c, other client) work {
+	return work{
+		call:   func(caller, n int) { c.put(j.ownName(keys, caller, n), valueAt(n)) },
+		verify: func(caller, n int) { read(other, j.ownName(keys, caller, n), n) },
+	}
+}
+
+// watchWork calls watcherClient for the client of each watcher.
+func watchWork(j job, c client, watcherClient func() client) work {
+	var missing sync.WaitGroup
+	inParallel(j.Watchers, func(int) {
+		next := 0
+		watcherClient().watch("name/", func(value string) {
+			check(value == valueAt(next), "a watcher got a wrong value")
+			next++
+			missing.Done()
+		})
+	})
+	return work{call: func(caller, n int) {
+		missing.Add(j.Watchers)
+		c.put(j.ownName(keys, caller, n), valueAt(n))
+		missing.Wait()
+	}}
+}
+
+func seldom(w work) work {
+	w.before = func(int, int) { time.Sleep(seldomPause) }
+	return w
+}
+
 // waitForHolder waits for a lock, which holder keeps for waitTime.
 func waitForHolder(waiter, holder client, name string) {
 	release, granted := holder.lock(name), make(chan func(), 1)
@@ -98,10 +129,7 @@ func waitForHolder(waiter, holder client, name string) {
 var works = map[string]func(j job, c, other client) work{
 	"put": func(j job, c, other client) work {
 		fill(keys, func(i int) { c.put(nameAt(i), padding) })
-		return work{
-			call:   func(caller, n int) { c.put(j.ownName(keys, caller, n), valueAt(n)) },
-			verify: func(caller, n int) { read(other, j.ownName(keys, caller, n), n) },
-		}
+		return putWork(j, c, other)
 	},
 	"get": func(j job, c, _ client) work {
 		fill(keys, func(i int) { c.put(nameAt(i), valueAt(i)) })
@@ -134,22 +162,16 @@ var works = map[string]func(j job, c, other client) work{
 		fill(usedNames, func(i int) { c.lock(nameAt(i))() })
 		return lockWork(j, c, other, usedNames)
 	},
-	"watch": func(j job, c, _ client) work {
-		var missing sync.WaitGroup
-		inParallel(j.Watchers, func(int) {
-			next := 0
-			c.watch("name/", func(value string) {
-				check(value == valueAt(next), "a watcher got a wrong value")
-				next++
-				missing.Done()
-			})
-		})
-		return work{call: func(caller, n int) {
-			missing.Add(j.Watchers)
-			c.put(j.ownName(keys, caller, n), valueAt(n))
-			missing.Wait()
-		}}
+	"watch": func(j job, c, _ client) work { return watchWork(j, c, func() client { return c }) },
+	"watch by clients": func(j job, c, _ client) work {
+		return watchWork(j, c, func() client { return clients[j.Client](j.URL) })
 	},
+	"seldom put": func(j job, c, other client) work { return seldom(putWork(j, c, other)) },
+	"seldom get": func(_ job, c, _ client) work {
+		c.put("name", valueAt(0))
+		return seldom(work{call: func(int, int) { read(c, "name", 0) }})
+	},
+	"seldom lock": func(j job, c, other client) work { return seldom(lockWork(j, c, other, newNames)) },
 	"hand-over": func(_ job, c, other client) work {
 		var releasing sync.WaitGroup
 		release, granted := c.lock("name"), make(chan func(), 1)

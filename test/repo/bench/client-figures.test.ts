@@ -28,7 +28,7 @@ const results = await Promise.all([
   resultOf("Node, put, 64 callers", { ours: 12_000, etcd: 3_000 }),
   resultOf("Node, get, 1 caller", { etcd: 900 }),
   resultOf("Node, beside waits, 1 caller", { ours: 300, "ours, no shared requests": 100 }),
-  resultOf("Python with asyncio, put, 64 callers", { ours: 5_000, "57a2479a": 1_000 }),
+  resultOf("Python with asyncio, put, 64 callers", { ours: 5_000, "91c23cb3": 1_000 }),
 ]);
 
 const matchesOf = (text: string, pattern: RegExp): string[] =>

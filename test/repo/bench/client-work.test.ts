@@ -40,9 +40,9 @@ function memoryClient(): Client {
 }
 
 async function measureTwice(work: WorkName, client: Client): Promise<number | undefined> {
-  const callers = work === "watch" || work === "hand-over" ? 1 : 4;
+  const callers = work.startsWith("watch") || work === "hand-over" ? 1 : 4;
   const job = { client: "hedgerow", url: "", work, callers, watchers: 3 } as const;
-  const measure = await prepareWork(job, client, client);
+  const measure = await prepareWork(job, async () => client);
   await measure(0.001);
   return (await measure(0.001)).perSecond;
 }
@@ -75,6 +75,14 @@ test.each<[WorkName, string, Fault]>([
   ],
   ["used lock", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
   ["watch", "a watcher got a wrong value", ({ put }) => ({ put: (key) => put(key, "") })],
+  [
+    "watch by clients",
+    "a watcher got a wrong value",
+    ({ put }) => ({ put: (key) => put(key, "") }),
+  ],
+  ["seldom put", "a key lacks its value", () => ({ put: doNothing })],
+  ["seldom get", "a key lacks its value", () => ({ get: async () => undefined })],
+  ["seldom lock", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
   ["hand-over", "a lock has two holders", () => ({ lock: async () => doNothing })],
   ["beside waits", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
   [

@@ -65,13 +65,13 @@ test("several --case select the cases that match all, and --with adds a contende
   ]);
   expect(stdout).toMatch(/^etcd .*not measured: etcd 3.6 is built from source: install Go/m);
   expect(stdout).toMatch(/^generated /m);
-  expect(stdout).not.toMatch(/^57a2479a /m);
+  expect(stdout).not.toMatch(/^91c23cb3 /m);
 });
 
 test("an unknown optional contender is rejected, and the known ones are listed", async () => {
   expect(await bench("client", "--with", "redis")).toMatchObject({
     code: 1,
-    stderr: "--with redis: there are 57a2479a, generated",
+    stderr: "--with redis: there are 91c23cb3, generated",
   });
 });
 

@@ -1,0 +1,35 @@
+// The clusters of `bench client`.
+import type { Subprocess } from "bun";
+import type { NodeStore } from "./contenders/node.ts";
+import type { Member } from "./failover/cluster.ts";
+import { killProcess, startProgram, waitUntil } from "./processes.ts";
+
+export type StartStore = (stack: AsyncDisposableStack) => Promise<NodeStore>;
+
+export interface StartedMembers {
+  readonly processes: readonly Subprocess[];
+  /** Number of the leader, counted from 0. */
+  readonly leader: number;
+}
+
+/** Returns the number of the member that all know as their leader. */
+export async function leaderOf(members: readonly Member[]): Promise<number | null> {
+  const known = await Promise.all(members.map((member) => member.leader()));
+  return known.every((leader) => leader === known[0]) ? (known[0] ?? null) : null;
+}
+
+/** Starts the members, and waits until all know one leader. The stack kills them. */
+export async function startMembers(
+  members: readonly Member[],
+  stack: AsyncDisposableStack,
+): Promise<StartedMembers> {
+  const start = async (member: Member): Promise<Subprocess> =>
+    stack.adopt(await startProgram(member.command, member), killProcess);
+  const processes = await Promise.all(members.map(start));
+  let leader = -1;
+  await waitUntil("a leader", 30_000, async () => {
+    leader = (await leaderOf(members)) ?? -1;
+    return leader >= 0;
+  });
+  return { processes, leader };
+}

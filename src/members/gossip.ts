@@ -8,7 +8,7 @@ import { GossipRpc, type GossipRpcOptions } from "./gossip-rpc.ts";
 import { GossipStats } from "./stats.ts";
 import { LocalHealth, StallDetector } from "./local-health.ts";
 import { Notices } from "./notices.ts";
-import { Liveness, type MemberRecord, type PeerState } from "./member.ts";
+import { type LeaveFields, Liveness, type MemberRecord, type PeerState } from "./member.ts";
 import { Prober } from "./prober.ts";
 import type { TableChange } from "./change-collector.ts";
 import { MemberTable } from "./table.ts";
@@ -119,6 +119,12 @@ export class Gossip {
     return this.#table.hasLeft(address);
   }
 
+  /** Whether the process has left, and no message of a topic was ever published through it. */
+  leftWithoutPublishing({ name, incarnation }: MemberRecord): boolean {
+    const record = this.#table.find(name);
+    return record?.incarnation === incarnation && record.publishedNothing === true;
+  }
+
   /** This node's incarnation. It rises if an earlier process at this address had a greater one. */
   get incarnation(): number {
     return this.#table.self.incarnation;
@@ -185,12 +191,12 @@ export class Gossip {
    * Ends the loops and sends a leave message to some members. This is also necessary before `start`, since nodes that
    * this one has contacted list it already. Changes after `leave` are not reported. Idempotent, never throws.
    */
-  async leave(): Promise<void> {
+  async leave(fields: LeaveFields = {}): Promise<void> {
     if (this.#hasLeft) return;
     this.#running = false;
     for (const timer of Object.values(this.#timers)) timer.cancel();
     const announced = this.#pickOthers(LEAVE_FANOUT);
-    this.#table.leave(this.#now());
+    this.#table.leave(this.#now(), fields);
     this.#resolveAnnounced();
     await Promise.all(announced.map((member) => this.#pingQuietly(member, LEAVE_TIMEOUT_MS)));
   }

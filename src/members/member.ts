@@ -29,7 +29,12 @@ export interface MemberRecord {
   readonly lacksProcess?: true | undefined;
   /** A bit for each kind of the user's message handlers that the member has had. Older releases drop them, too. */
   readonly handlers?: number | undefined;
+  /** Set in the leave message of a process through which nothing was published. Older releases drop it, too. */
+  readonly publishedNothing?: true | undefined;
 }
+
+/** The fields that only a leave message has. */
+export type LeaveFields = Pick<MemberRecord, "publishedNothing">;
 
 /** Upper limit against forged values. Wall clocks reach it in the year 10889. */
 export const MAX_INCARNATION = 2 ** 48;
@@ -86,6 +91,7 @@ export function toWire(record: MemberRecord): Member {
     passive: record.passive ?? false,
     lacksProcess: record.lacksProcess ?? false,
     handlers: record.handlers ?? 0,
+    publishedNothing: record.publishedNothing ?? false,
   });
   wire.set(record, message);
   return message;
@@ -111,12 +117,13 @@ export function fromWire(member: Member): MemberRecord {
   const { address, version, liveness, state, accusers } = member;
   const release = member.release.slice(0, MAX_RELEASE_LENGTH) || undefined;
   const name = member.name || address;
-  const { passive, lacksProcess, handlers } = member;
+  const { passive, lacksProcess, handlers, publishedNothing } = member;
   const own = {
     release,
     ...(passive && { passive }),
     ...(lacksProcess && { lacksProcess }),
     ...(handlers !== 0 && { handlers }),
+    ...(publishedNothing && { publishedNothing }),
   };
   const record = { name, address, incarnation, version, liveness, state, ...own };
   return isAccused(record) ? { ...record, accusers } : record;

@@ -3,6 +3,7 @@ import {
   checkTransition,
   isAccused,
   isPresent,
+  type LeaveFields,
   Liveness,
   MAX_INCARNATION,
   MAX_VERSION,
@@ -243,8 +244,8 @@ export class MemberTable {
     return true;
   }
 
-  leave(now: number): void {
-    this.#updateSelf({ liveness: Liveness.LEFT }, now);
+  leave(now: number, fields: LeaveFields = {}): void {
+    this.#updateSelf({ ...fields, liveness: Liveness.LEFT }, now);
   }
 
   nextUpdates(max: number): MemberRecord[] {

@@ -103,6 +103,8 @@ export interface StreamKind<H extends DescMessage = DescMessage> {
   readonly isBytes?: boolean;
   /** Whether the streams do not count against `maxStreams`, since their number has another limit. Default false. */
   readonly isExempt?: boolean;
+  /** Whether each message is limited to 4 MiB, regardless of the nodes' settings. Default false, except with `isBytes`. */
+  readonly hasFixedLimit?: boolean;
 }
 
 export interface StreamCallOptions extends CallOptions {

@@ -97,7 +97,7 @@ export class LinkStreams implements StreamTransport {
     if (signal?.aborted) return Promise.reject(canceledError(what, signal));
     if (this.link.endError !== null) return Promise.reject(this.link.endError);
     if (!this.#allows(kind)) return Promise.reject(tooManyStreamsError(kind.name, this.limits));
-    const stream = new MultiplexedStream(++this.#lastId, "client", this, { isBytes: kind.isBytes });
+    const stream = new MultiplexedStream(++this.#lastId, "client", this, kind);
     this.#streams.set(stream.id, stream);
     this.#count(kind, stream.id);
     this.#traffic.opened++;
@@ -240,6 +240,7 @@ export class LinkStreams implements StreamTransport {
     const stream = new MultiplexedStream(id, "server", this, {
       ...route,
       isBytes: route?.kind.isBytes,
+      hasFixedLimit: route?.kind.hasFixedLimit,
       trace: traceHeaders(traceparent, tracestate),
       failure,
     });

@@ -34,6 +34,8 @@ export type StreamRole = "client" | "server";
 interface MultiplexedStreamOptions extends StreamRules {
   /** See `StreamKind`. Default false. */
   readonly isBytes?: boolean | undefined;
+  /** See `StreamKind`. Default false. */
+  readonly hasFixedLimit?: boolean | undefined;
   /** See `ServedStream`. */
   readonly trace?: TraceHeaders | undefined;
 }
@@ -85,9 +87,9 @@ export class MultiplexedStream implements ServedStream {
     return this.#over;
   }
 
-  /** For bytes, the limit does not depend on the nodes' settings. */
   get #maxMessageBytes(): number {
-    return this.isBytes ? MAX_MESSAGE_BYTES : this.transport.limits.maxMessageBytes;
+    const isFixed = this.isBytes || this.rules.hasFixedLimit === true;
+    return isFixed ? MAX_MESSAGE_BYTES : this.transport.limits.maxMessageBytes;
   }
 
   get trace(): TraceHeaders | undefined {

@@ -33,6 +33,7 @@ import {
   checkWatch,
   OPTIONS_OF,
 } from "./api/checks/arguments.ts";
+import { checkPublish, checkSubscribe } from "./api/checks/topics.ts";
 import type { Core } from "./node/core.ts";
 import type { NodeCall } from "./node/counts.ts";
 import type { GoNodesOptions } from "./node/go-nodes.ts";
@@ -339,6 +340,19 @@ export class Hedgerow implements api.HedgerowNode {
     if (this.#stopping !== null) throw stoppedError();
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     yield* this.core.messaging.broadcast(data, options);
+  }
+
+  publish(topic: string, data: api.Bytes, options?: CallOptions): Promise<void> {
+    return this.#call("publish", () =>
+      this.core.topics.library.publish(topic, checkPublish(topic, data, options), options),
+    );
+  }
+
+  subscribe(topic: string, options?: CallOptions): Promise<api.Subscription> {
+    return this.#call("subscribe", () => {
+      checkSubscribe(topic, options);
+      return this.core.topics.library.subscribe(topic, options);
+    });
   }
 
   /** A stop ends the stream without waiting for it. */

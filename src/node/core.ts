@@ -34,6 +34,7 @@ import { Semaphores } from "../semaphore/semaphores.ts";
 import { Spill } from "../spill/spill.ts";
 import { mayHaveGoReaders } from "../store/format-setting.ts";
 import type { Store } from "../store/ports.ts";
+import { Topics } from "../topics/topics.ts";
 import { NodeTasks } from "./node-tasks.ts";
 import { Schedules } from "../schedules/schedules.ts";
 import type * as api from "../api/index.ts";
@@ -110,6 +111,7 @@ export interface ClientParts extends Pick<
   | "owners"
   | "schedules"
   | "semaphores"
+  | "topics"
 > {
   readonly reporter: Pick<ClusterReporter, "report">;
   readonly processReporter: Pick<ProcessReporter, "report">;
@@ -121,8 +123,8 @@ export interface ClientParts extends Pick<
  *
  * `Gossip` keeps the member list, and `SeedJoiner` finds the first members. The `Election` decides whether this node
  * leads. `Log`, `Locks` and `Semaphores` do the leader's work while it does, and otherwise find the leader in the shared
- * `LeaderDirectory`. `Owners` exists only with shards, and renews its own session. Messages, streams and spill stores
- * need only peers. Without a store, a part that needs one is a stand-in that throws `not_supported`.
+ * `LeaderDirectory`. `Owners` exists only with shards, and renews its own session. Messages, streams, topics and spill
+ * stores need only peers. Without a store, a part that needs one is a stand-in that throws `not_supported`.
  */
 export class Core {
   readonly routes: readonly PeerRoute[];
@@ -138,6 +140,7 @@ export class Core {
   readonly userHandlers: UserHandlers;
   readonly messaging: Messaging;
   readonly streams: Streams;
+  readonly topics: Topics;
   readonly tasks: NodeTasks;
   readonly schedules: Schedules;
   readonly spill: Spill;
@@ -350,6 +353,7 @@ export class Core {
     ];
     this.messaging = this.#add(new Messaging({ ...messaging, members: withGoNodes }));
     this.streams = this.#add(new Streams(messaging));
+    this.topics = this.#add(new Topics({ ...access, gossip, ringId: config.incarnation }));
     const { locks, log } = this;
     this.tasks = this.#add(
       new NodeTasks({
@@ -493,6 +497,7 @@ export class Core {
       semaphores: this.semaphores,
       log: this.log,
       spill: this.spill,
+      topics: this.topics,
       shutdown: this.#shutdown,
       hasStarted: () => this.#hasStarted,
       pendingNotices: () => this.#parts.flatMap((part) => part.pendingNotices ?? []),
@@ -596,6 +601,7 @@ export class Core {
       gossip: this.#gossip,
       observers: this.#observers,
       spill: this.spill,
+      topics: this.topics,
       label: this.config.label,
     });
     const { election, log, locks, semaphores } = this;
@@ -696,6 +702,7 @@ export class Core {
     for (const address of change.vacated) this.spill.addressVacated(address);
     this.attachServer?.onMembersJoined(change.joined);
     this.joining.onMembersChange();
+    this.topics.onMembersChange();
     this.#sharder.update();
     this.#participate();
     this.#reportMembers(change.joined, change.left);

@@ -14,6 +14,8 @@ const NODE_CALLS = [
   "send",
   "send_to_owner",
   "broadcast",
+  "publish",
+  "subscribe",
   "lock",
   "semaphore",
   "run_schedule",

@@ -14,6 +14,7 @@ import type { ShardStats } from "../owners/shard-holder.ts";
 import { trafficMetrics } from "../peers/metrics.ts";
 import type { Semaphores } from "../semaphore/semaphores.ts";
 import type { Spill } from "../spill/spill.ts";
+import type { Topics } from "../topics/topics.ts";
 import type { NodeTasks } from "./node-tasks.ts";
 import type { ScheduleReport } from "../schedules/schedule-admin.ts";
 import { OUTCOMES } from "../schedules/schedule-state.ts";
@@ -42,10 +43,12 @@ export interface MeasuredNode {
   readonly gossip: Gossip;
   readonly observers: Observers;
   readonly spill: Spill;
+  readonly topics: Topics;
   readonly label: string;
 }
 
-export function memberSideMetrics({ gossip, observers, spill, label }: MeasuredNode): Family[] {
+export function memberSideMetrics(measured: MeasuredNode): Family[] {
+  const { gossip, observers, spill, topics, label } = measured;
   const build = { labels: { version, bun: Bun.version }, value: 1 };
   const { memory, disk, size, host } = spill;
   const used = by("medium", { memory: memory.used, disk: disk.used });
@@ -61,7 +64,21 @@ export function memberSideMetrics({ gossip, observers, spill, label }: MeasuredN
       gauge hedgerow_spill_limit_bytes ${limit} Maximum bytes that spill stores can use on this node.
       counter hedgerow_spill_refusals_total ${host.capacity.refusals}
         Segments of other nodes that this node refused because it had no space.`,
+    ...topicMetrics(topics),
   ];
+}
+
+function topicMetrics({ stats, unreachableMembers }: Topics): Family[] {
+  return metrics`
+    counter hedgerow_topic_published_total ${stats.published} Messages that were published through this node.
+    counter hedgerow_topic_delivered_total ${stats.delivered}
+      Messages for subscriptions at this node, counted for each subscription.
+    gauge hedgerow_topic_subscriptions ${stats.subscriptions}
+      Subscriptions at this node; those of one client to one topic count once.
+    counter hedgerow_topic_gaps_total ${by("cause", stats.gaps)}
+      Gaps that this node reported, counted for each subscription.
+    gauge hedgerow_topic_unreachable_members ${unreachableMembers}
+      Members whose messages do not reach this node now; 0 without subscriptions.`;
 }
 
 /** Membership metrics: ckit's names with the prefix `hedgerow_`, and additional ones. */

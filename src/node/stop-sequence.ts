@@ -17,9 +17,10 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { Schedules } from "../schedules/schedules.ts";
 import type { Semaphores } from "../semaphore/semaphores.ts";
 import type { Spill } from "../spill/spill.ts";
+import type { Topics } from "../topics/topics.ts";
 import type { NodeTasks } from "./node-tasks.ts";
 
-/** Maximum milliseconds that a stop waits for its last messages to other nodes. They are only hints. */
+/** Maximum milliseconds that a stop waits for its last messages to other nodes. A late one is a lost hint, or a gap. */
 const NOTICES_AT_STOP_MS = 1_000;
 
 /** The parts that a stop ends. Without a store `election` is null, and the stop leaves out all parts that need one. */
@@ -42,6 +43,7 @@ export interface StoppedParts {
   readonly semaphores: Semaphores;
   readonly log: Log;
   readonly spill: Spill;
+  readonly topics: Topics;
   /** Its abort fails the remaining calls. */
   readonly shutdown: AbortController;
   readonly hasStarted: () => boolean;
@@ -167,12 +169,12 @@ export class StopSequence {
 
   /** After `resign`, the deferred steps run from the last to the first. Each runs even if an earlier one fails. */
   async #stop(): Promise<void> {
-    const { shutdown, attachServer, gossip, joining, spill } = this.parts;
+    const { shutdown, attachServer, gossip, joining, spill, topics } = this.parts;
     await using steps = new AsyncDisposableStack();
     const stopped = new HedgerowError("stopped", "the node is stopping");
     steps.defer(() => shutdown.abort(stopped));
     steps.defer(() => attachServer?.close());
-    steps.defer(() => gossip.leave());
+    steps.defer(() => gossip.leave(topics.hasPublished ? {} : { publishedNothing: true }));
     steps.defer(() => joining.stop());
     steps.defer(() => spill.stop());
     steps.defer(() => this.#finishNotices());
@@ -181,8 +183,10 @@ export class StopSequence {
 
   /** Runs when the node's calls have ended, and while it still learns of a new leader. */
   async #finishNotices(): Promise<void> {
-    const { clock, groups, pendingNotices } = this.parts;
+    const { clock, groups, pendingNotices, topics } = this.parts;
+    const drained = topics.close();
     if (groups.others().length === 0) return;
-    await untilEnded(clock, pendingNotices(), NOTICES_AT_STOP_MS);
+    const pending = drained === null ? pendingNotices() : [...pendingNotices(), drained];
+    await untilEnded(clock, pending, NOTICES_AT_STOP_MS);
   }
 }

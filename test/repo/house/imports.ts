@@ -18,7 +18,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["leader"],
   ["members"],
   ["keys"],
-  ["messaging"],
+  ["messaging", "topics"],
   ["lock"],
   ["semaphore"],
   ["claim-admin"],

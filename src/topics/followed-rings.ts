@@ -1,0 +1,161 @@
+import type { MemberRecord } from "../members/member.ts";
+import { RecentMap } from "../runtime/recent-map.ts";
+import type { Timer } from "../runtime/runtime.ts";
+import { otherMembers, type TopicContext } from "./context.ts";
+import { HOLD_MS, PublisherOrder } from "./publisher-order.ts";
+import { RingFollower, type RingStart } from "./ring-follower.ts";
+import type { Publication, RingCursor } from "./ring-wire.ts";
+import type { Subscribers } from "./subscribers.ts";
+
+/** Maximum milliseconds that a node's first subscription waits for the streams of its members. */
+export const FIRST_WAIT_MS = 250;
+/** Milliseconds without a stream until the first gap. A busy node that has just started needs a part of them. */
+export const UNREACHABLE_MS = 2_000;
+/** Milliseconds between further gaps, which limit how long a cache misses an invalidation. */
+export const GAP_INTERVAL_MS = 5_000;
+/** Maximum former members whose positions are kept, so one that returns after a partition repeats no entry. */
+const MAX_FORMER_CURSORS = 10_000;
+
+/**
+ * Follows the rings of all members, and passes their entries through `PublisherOrder` to the subscribers. Reports a gap
+ * whenever a ring's entries may be missing. Exists while the node has subscribers.
+ */
+export class FollowedRings {
+  /** By the member's name. */
+  readonly #followers = new Map<string, RingFollower>();
+  readonly #formerCursors = new RecentMap<string, RingCursor>(MAX_FORMER_CURSORS);
+  /** The followers whose present outage is in the log. */
+  readonly #reported = new WeakSet<RingFollower>();
+  readonly #order: PublisherOrder;
+  /** null once subscriptions are confirmed. */
+  #firstWait: Timer | null;
+  #outageCheck: Timer | null = null;
+
+  constructor(
+    private readonly context: TopicContext,
+    private readonly subscribers: Subscribers,
+  ) {
+    const { clock } = context.runtime;
+    this.#order = new PublisherOrder(clock, subscribers, clock.now() + FIRST_WAIT_MS + HOLD_MS);
+    this.#firstWait = clock.schedule(FIRST_WAIT_MS, () => this.#confirm());
+    for (const member of otherMembers(context)) this.#follow(member, "end");
+    this.#confirmIfOpen();
+  }
+
+  /** Whether a new subscriber gets each later message, or a gap. */
+  get isReady(): boolean {
+    return this.#firstWait === null;
+  }
+
+  /** Number of members without an open stream. */
+  get unreachable(): number {
+    return this.#connecting().length;
+  }
+
+  /** Takes a request that was published through this node. */
+  addOwn(entry: Publication): void {
+    this.#order.add(entry);
+  }
+
+  /** See RingFollower.opened. Returns undefined for a process that is no member. */
+  opened(address: string, incarnation: number): Promise<void> | undefined {
+    return this.#followers
+      .values()
+      .find(({ member }) => member.address === address && member.incarnation === incarnation)
+      ?.opened;
+  }
+
+  onMembersChange(): void {
+    const members = new Map(otherMembers(this.context).map((member) => [member.name, member]));
+    for (const [name, follower] of this.#followers) {
+      if (members.get(name)?.incarnation !== follower.member.incarnation) this.#unfollow(follower);
+    }
+    for (const [name, member] of members) {
+      if (!this.#followers.has(name))
+        this.#follow(member, this.#formerCursors.get(name) ?? "start");
+    }
+    this.#confirmIfOpen();
+  }
+
+  stop(): void {
+    this.#firstWait?.cancel();
+    this.#outageCheck?.cancel();
+    this.#order.stop();
+    for (const follower of this.#followers.values()) follower.stop();
+  }
+
+  #follow(member: MemberRecord, start: RingStart): void {
+    const follower: RingFollower = new RingFollower(this.context, member, start, {
+      onEntry: (entry) => this.#order.add(entry),
+      onOverrun: () => this.subscribers.reportGap("overrun"),
+      onOpen: (isFromEnd) => {
+        if (isFromEnd && this.isReady) this.subscribers.reportGap("unreachable");
+        this.#confirmIfOpen();
+        if (!this.#reported.delete(follower)) return;
+        this.context.logger.info("topics of a member arrive again", { member: member.address });
+      },
+      onBreak: () => this.#scheduleOutageCheck(UNREACHABLE_MS),
+    });
+    this.#followers.set(member.name, follower);
+    this.#scheduleOutageCheck(UNREACHABLE_MS);
+  }
+
+  #unfollow(follower: RingFollower): void {
+    const { member, cursor, isDrained } = follower;
+    follower.stop();
+    this.#followers.delete(member.name);
+    if (cursor !== null) this.#formerCursors.set(member.name, cursor);
+    if (isDrained || this.context.gossip.leftWithoutPublishing(member)) return;
+    this.subscribers.reportGap("member_lost");
+  }
+
+  #connecting(): RingFollower[] {
+    return [...this.#followers.values()].filter(({ connectingSince }) => connectingSince !== null);
+  }
+
+  #confirmIfOpen(): void {
+    if (!this.isReady && this.unreachable === 0) this.#confirm();
+  }
+
+  #confirm(): void {
+    this.#firstWait?.cancel();
+    this.#firstWait = null;
+    this.subscribers.confirm();
+  }
+
+  #scheduleOutageCheck(ms: number): void {
+    this.#outageCheck ??= this.context.runtime.clock.schedule(ms, () => {
+      this.#outageCheck = null;
+      this.#checkOutages();
+    });
+  }
+
+  /** One timer serves all members, so ten unreachable members cause no more gaps than one. */
+  #checkOutages(): void {
+    const now = this.context.runtime.clock.now();
+    const dueAt = ({ connectingSince }: RingFollower) => (connectingSince ?? now) + UNREACHABLE_MS;
+    const connecting = this.#connecting();
+    const overdue = connecting.filter((follower) => dueAt(follower) <= now);
+    if (overdue.length > 0) {
+      for (const follower of overdue) this.#logOutage(follower);
+      this.#scheduleOutageCheck(GAP_INTERVAL_MS);
+      this.subscribers.reportGap("unreachable");
+    } else if (connecting.length > 0) {
+      this.#scheduleOutageCheck(Math.ceil(Math.min(...connecting.map(dueAt)) - now));
+    }
+  }
+
+  #logOutage(follower: RingFollower): void {
+    if (this.#reported.has(follower)) return;
+    this.#reported.add(follower);
+    const { member, error } = follower;
+    const fix =
+      error?.code === "not_supported"
+        ? "update that member to 0.6.0 or later"
+        : "check that member, and the network to it";
+    this.context.logger.warn(`topics of a member do not arrive, so subscribers get gaps: ${fix}`, {
+      member: member.address,
+      error: error?.message ?? "no response",
+    });
+  }
+}

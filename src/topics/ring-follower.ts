@@ -1,0 +1,132 @@
+import { HedgerowError } from "../errors.ts";
+import type { MemberRecord } from "../members/member.ts";
+import { sleep } from "../runtime/operation.ts";
+import { backoffMs } from "../runtime/runtime.ts";
+import type { TopicContext } from "./context.ts";
+import { decodeRingUpdate, type Publication, RING_STREAM, type RingCursor } from "./ring-wire.ts";
+
+/** Pauses between openings. The first is well below the hold of a publisher's early request. */
+const RETRY_MS = { first: 25, max: 1_000 } as const;
+
+/** "end": only new entries. "start": all entries that the ring ever had. */
+export type RingStart = "start" | "end" | RingCursor;
+
+/** "connecting": no stream is open, so entries may be missing. "drained": the follower has all entries of a stopped node. */
+type FollowerState = "connecting" | "open" | "drained" | "stopped";
+
+export interface FollowerEvents {
+  onEntry(entry: Publication): void;
+  /** Called when the ring has dropped entries that the follower needed. */
+  onOverrun(): void;
+  /** Called when a stream opens. `isFromEnd`: the follower has none of the earlier entries. */
+  onOpen(isFromEnd: boolean): void;
+  /** Called when an open stream breaks. */
+  onBreak(): void;
+}
+
+/** Reads the ring of one process, and resumes each broken stream at its position. */
+export class RingFollower {
+  /** The reason why the last stream broke, or did not open. */
+  error: HedgerowError | null = null;
+  readonly #stop = new AbortController();
+  readonly #opened = Promise.withResolvers<void>();
+  #state: FollowerState = "connecting";
+  #connectingSince: number;
+  #next: RingStart;
+  #attempts = 0;
+
+  constructor(
+    private readonly context: TopicContext,
+    readonly member: MemberRecord,
+    start: RingStart,
+    private readonly events: FollowerEvents,
+  ) {
+    this.#next = start;
+    this.#connectingSince = context.runtime.clock.now();
+    void this.#run();
+  }
+
+  /** Resolves when the first stream has opened, or the follower has stopped. */
+  get opened(): Promise<void> {
+    return this.#opened.promise;
+  }
+
+  get isDrained(): boolean {
+    return this.#state === "drained";
+  }
+
+  /** The time since which no stream is open; null while one is, and after the ring's end. */
+  get connectingSince(): number | null {
+    return this.#state === "connecting" ? this.#connectingSince : null;
+  }
+
+  /** Position of the next entry; null before the first stream. */
+  get cursor(): RingCursor | null {
+    return typeof this.#next === "string" ? null : this.#next;
+  }
+
+  stop(): void {
+    this.#end("stopped");
+  }
+
+  #end(state: "drained" | "stopped"): void {
+    this.#state = state;
+    this.#stop.abort();
+    this.#opened.resolve();
+  }
+
+  async #run(): Promise<void> {
+    const { clock, random } = this.context.runtime;
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      const error = await this.#read().catch((thrown: unknown) => HedgerowError.from(thrown));
+      if (signal.aborted) return;
+      this.error = error;
+      if (this.#state === "open") {
+        this.#state = "connecting";
+        this.#connectingSince = clock.now();
+        this.events.onBreak();
+      }
+      const pauseMs = backoffMs(random, this.#attempts++, RETRY_MS.first, RETRY_MS.max);
+      await sleep(clock, pauseMs, signal).catch(() => {}); // a stop ends the loop
+    }
+  }
+
+  /** Reads one stream. Always throws, since only this side ends a stream regularly. */
+  async #read(): Promise<never> {
+    const { address, incarnation } = this.member;
+    const opening = {
+      incarnation: BigInt(incarnation),
+      fromEnd: this.#next === "end",
+      ...(this.cursor !== null && { position: this.cursor }),
+    };
+    const { signal } = this.#stop;
+    const updates = await this.context.peers.stream(address, RING_STREAM, opening, [], { signal });
+    await updates.each((bytes) => this.#receive(bytes));
+    throw new HedgerowError("unavailable", `topics: ${address} ended the stream`);
+  }
+
+  #receive(bytes: Uint8Array): void {
+    if (this.#stop.signal.aborted) return;
+    const { entry, position, drained } = decodeRingUpdate(bytes);
+    const { cursor } = this;
+    if (position !== undefined) this.#moveTo({ ring: position.ring, index: position.index });
+    else if (drained) this.#end("drained");
+    else if (entry !== undefined && cursor !== null) {
+      this.#next = { ring: cursor.ring, index: cursor.index + 1 };
+      this.events.onEntry(entry);
+    } else throw new HedgerowError("invalid_argument", "topics: a ring's update is malformed");
+  }
+
+  #moveTo(position: RingCursor): void {
+    const isFromEnd = this.#next === "end";
+    const expected = this.cursor?.ring === position.ring ? this.cursor.index : 0;
+    this.#next = position;
+    if (!isFromEnd && position.index !== expected) this.events.onOverrun();
+    if (this.#state === "open") return;
+    this.#state = "open";
+    this.#attempts = 0;
+    this.events.onOpen(isFromEnd);
+    this.#opened.resolve();
+  }
+}

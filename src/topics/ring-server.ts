@@ -1,0 +1,127 @@
+import { HedgerowError, messageOf } from "../errors.ts";
+import { type RingOpening, TopicService } from "../gen/hedgerow/v1/topics_pb.ts";
+import { outsideTraces } from "../observe/trace-context.ts";
+import { type StreamRoute, serveStream } from "../rpc/port.ts";
+import { onAbort } from "../runtime/abort.ts";
+import { otherMembers, type TopicContext } from "./context.ts";
+import { encodeRingUpdate, type Publication, RING_STREAM } from "./ring-wire.ts";
+import { TopicRing } from "./topic-ring.ts";
+
+/** Timeout of AnnounceRing. Gossip has informed a member by then. */
+export const ANNOUNCE_RING_MS = 1_000;
+
+/** Keeps this node's ring, and sends it to each follower at that follower's pace. */
+export class RingServer {
+  readonly route: StreamRoute = serveStream(RING_STREAM, (opening, _, { signal }) =>
+    this.#serve(opening, signal),
+  );
+  readonly #ring: TopicRing;
+  /** Each promise resolves when an announcement or a stream has ended. */
+  readonly #pending = new Set<Promise<void>>();
+  /** Functions that resume the streams that have sent all entries. */
+  readonly #waiting = new Set<() => void>();
+  #isClosed = false;
+
+  constructor(private readonly context: TopicContext) {
+    this.#ring = new TopicRing(context.runtime.clock);
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  get hasPublished(): boolean {
+    return this.#ring.end > 0;
+  }
+
+  append(entry: Publication): void {
+    if (!this.hasPublished) outsideTraces(() => this.#announce());
+    this.#ring.append(encodeRingUpdate({ entry }));
+    this.#resumeStreams();
+  }
+
+  /** Ends the ring. The promise resolves when all followers have confirmed its end; null if there is none. */
+  close(): Promise<void> | null {
+    this.#isClosed = true;
+    this.#resumeStreams();
+    return this.#pending.size === 0 ? null : this.#drain();
+  }
+
+  /** The loop also visits the streams that open meanwhile, as they do after an announcement. */
+  async #drain(): Promise<void> {
+    for (const pending of this.#pending) await pending;
+  }
+
+  /** Gossip may be slower than a publisher's next request through another node, or than this node's stop. */
+  #announce(): void {
+    const { peers, gossip, logger, self, shutdown } = this.context;
+    const request = { address: self, incarnation: BigInt(gossip.incarnation) };
+    const options = { timeoutMs: ANNOUNCE_RING_MS, signal: shutdown };
+    for (const { address } of otherMembers(this.context)) {
+      const announced = peers.unary(address, TopicService.method.announceRing, request, options);
+      // A member that misses entries finds that out by itself, and reports a gap.
+      const log = (error: unknown) =>
+        logger.debug("ring not announced", { member: address, error: messageOf(error) });
+      this.#track(announced.then(() => {}, log));
+    }
+  }
+
+  #track(work: Promise<void>): void {
+    this.#pending.add(work);
+    void work.then(() => this.#pending.delete(work));
+  }
+
+  #serve(opening: RingOpening, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const { gossip, self } = this.context;
+    if (Number(opening.incarnation) !== gossip.incarnation) {
+      throw new HedgerowError("unavailable", `topics: another process runs at ${self}`);
+    }
+    const ended = Promise.withResolvers<void>();
+    this.#track(ended.promise);
+    const end = () => {
+      ended.resolve();
+      this.#resumeStreams();
+    };
+    if (signal.aborted) end();
+    else onAbort(signal, end);
+    return this.#updates(this.#firstIndex(opening), signal);
+  }
+
+  #firstIndex({ fromEnd, position }: RingOpening): number {
+    const ring = this.#ring;
+    ring.trim(this.context.runtime.clock.now());
+    const wanted = position?.ring === this.context.ringId ? position.index : 0;
+    return fromEnd || ring.at(wanted) === undefined ? ring.end : wanted;
+  }
+
+  async *#updates(first: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const ring = this.#ring;
+    let index = first;
+    yield this.#position(index);
+    while (!signal.aborted && !(this.#isClosed && index === ring.end)) {
+      if (index < ring.start) {
+        // From the oldest entry, a slow follower would be overrun again at once.
+        index = ring.end;
+        yield this.#position(index);
+      } else if (index < ring.end) yield ring.at(index++) as Uint8Array;
+      else await this.#nextChange();
+    }
+    yield encodeRingUpdate({ drained: true });
+    // The leave message takes another connection, and must not overtake the last entries.
+    while (!signal.aborted) await this.#nextChange();
+  }
+
+  #position(index: number): Uint8Array {
+    return encodeRingUpdate({ position: { ring: this.context.ringId, index } });
+  }
+
+  #nextChange(): Promise<void> {
+    return new Promise((resolve) => void this.#waiting.add(resolve));
+  }
+
+  #resumeStreams(): void {
+    if (this.#waiting.size === 0) return;
+    for (const resume of this.#waiting) resume();
+    this.#waiting.clear();
+  }
+}

@@ -3,8 +3,6 @@ package hedgerow
 import (
 	"context"
 
-	"connectrpc.com/connect"
-
 	pb "hedgerow/hedgerowv1"
 )
 
@@ -30,32 +28,31 @@ func (a *attachment) keepReading(ctx context.Context) {
 
 // read reads one stream to its end, which is always an error.
 func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bool, err error) {
-	n, isFirst := a.process, true
+	n := a.process
 	request := &pb.WatchAttachmentRequest{Attachment: a.settings.Attachment, Received: a.deliveries.received, Sequence: sequence}
-	return watch[pb.WatchAttachmentResponse]{
-		open: func(ctx context.Context, node api) (*connect.ServerStreamForClient[pb.WatchAttachmentResponse], error) {
-			return node.WatchAttachment(ctx, request)
-		},
-		receive: func(response *pb.WatchAttachmentResponse) error {
-			if len(response.Members) > 0 {
-				n.members.update(response.Members)
-			}
-			// Once the program runs, it may have missed broadcasts before each new stream.
-			if response.Gap || (isFirst && n.hasStarted()) {
-				n.reportGap()
-			}
-			if isFirst {
-				isFirst = false
-				a.streamOpened()
-			}
-			if response.RenewNow {
-				n.requestRenewal()
-			}
-			a.deliveries.accept(response.Deliveries)
-			a.deliveries.cancel(response.Canceled)
-			return nil
-		},
-	}.read(ctx, a.endpoint)
+	stream := openSingleStream(ctx, a.endpoint, api.WatchAttachment, request)
+	defer stream.close()
+	for isFirst := true; ; isFirst = false {
+		response, err := stream.next()
+		if err != nil {
+			return !isFirst, err
+		}
+		if len(response.Members) > 0 {
+			n.members.update(response.Members)
+		}
+		// Once the program runs, it may have missed broadcasts before each new stream.
+		if response.Gap || (isFirst && n.hasStarted()) {
+			n.reportGap()
+		}
+		if isFirst {
+			a.streamOpened()
+		}
+		if response.RenewNow {
+			n.requestRenewal()
+		}
+		a.deliveries.accept(response.Deliveries)
+		a.deliveries.cancel(response.Canceled)
+	}
 }
 
 // streamOpened handles the first response of a stream. It ends an outage, and lets a waiting Attach return.

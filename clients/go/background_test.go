@@ -12,7 +12,7 @@ func TestMirrorInBackgroundStartsInAnOutageAndCatchesUpAfterARefusal(t *testing.
 	ctx, other := begin(t)
 	must(other.Put(ctx, "background/a", "1"))
 	proxy := newNodeProxy(t, addresses[0])
-	proxy.set("WatchPrefix", func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
+	proxy.set("WatchFeed", func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
 	var log logRecorder
 	client := must(hedgerow.Connect(hedgerow.Config{Addresses: []string{proxy.URL}, Token: token, Logger: log.config().Logger}))
 	defer client.Close()
@@ -23,16 +23,19 @@ func TestMirrorInBackgroundStartsInAnOutageAndCatchesUpAfterARefusal(t *testing.
 	expectError(t, mirror.Err(), hedgerow.ErrUnavailable, "")
 	expect(t, len(mirror.Entries()), 0)
 
-	proxy.set("WatchPrefix", respondWith(http.StatusServiceUnavailable))
-	proxy.cut("WatchPrefix")
+	proxy.set("WatchFeed", respondWith(http.StatusServiceUnavailable))
+	proxy.cut("WatchFeed")
 	until(t, "the outage is logged", func() bool { return log.count("out of date") > 0 })
 	proxy.set("WatchPrefix", respondWith(http.StatusForbidden))
-	until(t, "the refusal is logged", func() bool { return log.count("(forbidden)") > 0 })
+	proxy.set("WatchFeed", respondWith(http.StatusForbidden))
+	refusals := func() int { return log.count("(forbidden)") - log.count("cannot share a feed") }
+	until(t, "the refusal is logged", func() bool { return refusals() > 0 })
 	expectError(t, mirror.Err(), hedgerow.ErrForbidden, "403")
 
+	proxy.set("WatchFeed", nil)
 	proxy.set("WatchPrefix", nil)
 	first := receive(t, changes)
-	expect(t, []any{len(first), first[0].Key, first[0].Entry.Value, log.count("(forbidden)")}, "[1 background/a 1 1]")
+	expect(t, []any{len(first), first[0].Key, first[0].Entry.Value, refusals()}, "[1 background/a 1 1]")
 	until(t, "the mirror is synced", func() bool { return mirror.Err() == nil })
 	client.Close()
 	expectError(t, errOf(client.Mirror(ctx, "background/", hedgerow.InBackground())), hedgerow.ErrStopped, "closed")

@@ -123,7 +123,7 @@ func (b *batch) failPending(err error) {
 	failure := q.endpoint.failure(b.ctx, err)
 	// After a first result the node has started all calls, so no error proves that a call had no effect.
 	hasStarted := int(b.pending.Load()) < len(b.calls)
-	if !hasStarted && (failure.refusesBatch() || isDeniedByGateway(err)) {
+	if !hasStarted && failure.refusesSharing() {
 		q.stopBatches()
 		b.deliverToPending(func() callResult { return callResult{sendAlone: true} })
 		return
@@ -131,8 +131,7 @@ func (b *batch) failPending(err error) {
 	if hasStarted && !failure.isOutcomeUnknown() {
 		failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", q.endpoint.url, failure.Message)
 	}
-	// A proxy that answers an unknown path with a web page would fail each later batch too.
-	if failure.proxyStatus == http.StatusOK || failure.proxyStatus == http.StatusInternalServerError {
+	if failure.isWebPage() {
 		q.stopBatches()
 	}
 	b.deliverToPending(func() callResult {
@@ -194,20 +193,21 @@ func (b *batch) resultOf(wire *pb.BatchedResult) callResult {
 	return callResult{err: newError(ErrOutcomeUnknown, nil, "%s has sent a result that this client cannot read: %s", b.queue.endpoint.url, addressFix)}
 }
 
-// refusesBatch reports whether a request was refused whose calls may succeed as their own methods.
-func (e *Error) refusesBatch() bool {
+// refusesSharing reports whether a batch or feed was refused whose calls may succeed as their own methods.
+func (e *Error) refusesSharing() bool {
 	switch e.proxyStatus {
-	case 0: // a node's own error
-		return e.needsCorrection() && e.Code != ErrUnauthenticated
+	case 0: // an error of a node, or of a gateway that speaks Connect
+		return e.isDeniedByGateway || (e.needsCorrection() && e.Code != ErrUnauthenticated)
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, statusClientClosedRequest:
 		return false
 	}
 	return (e.proxyStatus >= 300 && e.proxyStatus < 500) || e.proxyStatus == http.StatusNotImplemented
 }
 
-// isDeniedByGateway reports whether a gateway that speaks Connect does not allow the method.
-func isDeniedByGateway(err error) bool {
-	return connect.IsWireError(err) && connect.CodeOf(err) == connect.CodePermissionDenied
+// isWebPage reports whether a proxy may have answered an unknown path with a web page. Each later batch or feed would
+// then fail too.
+func (e *Error) isWebPage() bool {
+	return e.proxyStatus == http.StatusOK || e.proxyStatus == http.StatusInternalServerError
 }
 
 // The status with which some proxies report an interrupted request.

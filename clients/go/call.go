@@ -36,6 +36,13 @@ type policy struct {
 func call[Request, Response any](
 	ctx context.Context, c *Client, p policy,
 	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, error) {
+	return callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (Response, error) { return method(e.api, ctx, request) })
+}
+
+// callEndpoints is like call, for any function that makes one attempt.
+func callEndpoints[Response any](
+	ctx context.Context, c *Client, p policy, attempt func(context.Context, *endpoint) (Response, error),
 ) (response Response, err error) {
 	if !p.allowedInClose {
 		if !c.calls.enter() {
@@ -59,7 +66,7 @@ func call[Request, Response any](
 	retries := retrier{client: c, policy: p, deadline: deadline}
 	for ctx.Err() == nil {
 		endpoint := c.current.Load()
-		response, err = attemptCall(ctx, endpoint, p, retries.attemptTime(), method, request)
+		response, err = attemptCall(ctx, endpoint, p, retries.attemptTime(), attempt)
 		if err == nil {
 			return response, nil
 		}
@@ -84,13 +91,13 @@ func call[Request, Response any](
 
 // attemptCall makes one attempt of a call. Its error is an *Error, or errNotSent if the caller has canceled the attempt
 // in the client's queue.
-func attemptCall[Request, Response any](
+func attemptCall[Response any](
 	ctx context.Context, endpoint *endpoint, p policy, timeout time.Duration,
-	method func(api, context.Context, Request) (Response, error), request Request,
+	attempt func(context.Context, *endpoint) (Response, error),
 ) (Response, error) {
 	attemptCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	response, err := method(endpoint.api, attemptCtx, request)
+	response, err := attempt(attemptCtx, endpoint)
 	if err == errNotSent && ctx.Err() != context.Canceled {
 		err = queueTimeoutError(ctx, p.what)
 	}
@@ -112,6 +119,9 @@ func queueTimeoutError(ctx context.Context, what string) *Error {
 
 // failOver moves all calls from a failed node to the next, unless another call has done so.
 func (c *Client) failOver(failed *endpoint, failure *Error) {
+	if failure.hasMovedAddress {
+		return
+	}
 	next := c.endpoints[(slices.Index(c.endpoints, failed)+1)%len(c.endpoints)]
 	c.current.CompareAndSwap(failed, next)
 	if failure.Code == ErrTimeout {
@@ -119,7 +129,7 @@ func (c *Client) failOver(failed *endpoint, failure *Error) {
 	}
 }
 
-// callOnce makes one attempt of a call. The requests of an attachment have their own rules for repeating.
+// callOnce makes one attempt of a call. The requests of an attachment and of a feed have their own rules for repeating.
 func callOnce[Request, Response any](
 	ctx context.Context, endpoint *endpoint, timeout time.Duration,
 	method func(api, context.Context, Request) (Response, error), request Request,

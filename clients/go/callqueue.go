@@ -26,6 +26,8 @@ type callQueue struct {
 	client   *Client
 	endpoint *endpoint
 	send     sendBatch
+	// Time after which a request no longer counts as in flight.
+	lateAfter time.Duration
 
 	mu    sync.Mutex
 	calls []*queuedCall
@@ -44,8 +46,8 @@ type slot struct{ lateAt time.Time }
 
 func (s *slot) isFree(now time.Time) bool { return !now.Before(s.lateAt) }
 
-func (s *slot) take(now time.Time) takenSlot {
-	s.lateAt = now.Add(lateAfter)
+func (q *callQueue) take(s *slot, now time.Time) takenSlot {
+	s.lateAt = now.Add(q.lateAfter)
 	return takenSlot{s, s.lateAt}
 }
 
@@ -114,9 +116,9 @@ func (q *callQueue) takeSlotAlone(mayWait bool, now time.Time) (takenSlot, bool)
 	case !next.isFree(now):
 		return takenSlot{}, false
 	case !mayWait:
-		return next.take(now), true
+		return q.take(next, now), true
 	case q.waiterSlot.isFree(now):
-		return q.waiterSlot.take(now), true
+		return q.take(&q.waiterSlot, now), true
 	}
 	return takenSlot{}, false
 }
@@ -259,7 +261,7 @@ func (q *callQueue) sendCalls(calls []*queuedCall, free *slot, now time.Time) {
 	}
 	for len(calls) > 0 {
 		var next *batch
-		next, calls = newBatch(q, calls, free.take(now))
+		next, calls = newBatch(q, calls, q.take(free, now))
 		go next.run()
 	}
 }

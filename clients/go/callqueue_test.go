@@ -6,7 +6,7 @@ import (
 )
 
 func TestOnlyShortRequestsThatAreNotLateMakeCallsQueue(t *testing.T) {
-	var q callQueue
+	q := callQueue{lateAfter: lateAfter}
 	now := time.Now()
 	leavesAlone := func(what string, mayWait, want bool) takenSlot {
 		t.Helper()

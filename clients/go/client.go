@@ -1,5 +1,5 @@
-// Package hedgerow is the client of a Hedgerow cluster: values, watches, fenced locks, semaphores, schedules and
-// messages. It repeats failed calls where that is safe, and moves to the next node when one fails.
+// Package hedgerow is the client of a Hedgerow cluster: values, watches, fenced locks, semaphores, schedules, messages
+// and topics. It repeats failed calls where that is safe, and moves to the next node when one fails.
 //
 // [Connect] returns a client. [Attach] returns one that can also lead, own keys and handle messages.
 package hedgerow
@@ -39,10 +39,11 @@ type Config struct {
 	TokenFunc func(context.Context) (string, error)
 	// Authorities and certificates for https addresses. Excludes Transport.
 	TLS *tls.Config
-	// Sends all requests, for example with traces. Each call then has a request of its own.
+	// Sends all requests, for example with traces. It has the effect of DisableSharedRequests.
 	Transport http.RoundTripper
 	// Sends each call in a request of its own. By default, concurrent calls for keys, locks and permits share requests,
-	// which is faster. Each call keeps its own deadline, retries and error.
+	// and watches, mirrors and subscriptions share one stream, which is faster. Each call keeps its own deadline, retries
+	// and error. Calls of Publish always share requests, since their order allows only one at a time.
 	DisableSharedRequests bool
 	// Timeout of a call with all its attempts, if its context has no deadline. Default: 10 seconds.
 	Timeout time.Duration
@@ -55,7 +56,7 @@ type Config struct {
 // Client calls the nodes of one cluster. It is safe for concurrent use. Its locks, permits and ephemeral keys last until
 // [Client.Close], even if nodes stop.
 //
-// Every method reaches a node through call or follow, which share the current endpoint. A claim renews each lock, permit
+// Every method reaches a node through call, a resumedStream or the publisher, which share the current endpoint. A claim renews each lock, permit
 // and attempt of a schedule.
 type Client struct {
 	endpoints []*endpoint
@@ -68,6 +69,7 @@ type Client struct {
 	updates   keyedMutex
 	pacer     updatePacer
 	logTime   logTime
+	publisher *publisher
 	ephemeral ephemeralLock
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
@@ -78,6 +80,14 @@ type Client struct {
 	blocks                blockMeter
 	// Whether ErrOverloaded was logged since a watch last opened. So many refused watches share one warning.
 	isWatchLimitLogged atomic.Bool
+	// The same for a node without topics, since a subscription last resumed.
+	isOlderNodeLogged atomic.Bool
+	watchReads        watchReads
+	// Guards unread, and all feeds with their items.
+	feedMu sync.Mutex
+	unread unreadResponses
+	// The goroutines of the feeds and the publisher.
+	background gate
 
 	// closing ends when Close starts, and ends tasks and schedules. jobsEnded ends the other waits and work, since a job
 	// may use locks until its grace is over. closed ends last, and ends all requests.
@@ -102,8 +112,10 @@ func Connect(config Config) (*Client, error) {
 		worker:     fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
 		readCalls:  make(callLimit, maxKeyCalls),
 		writeCalls: make(callLimit, maxKeyCalls),
+		watchReads: watchReads{limit: make(callLimit, maxBatchCalls)},
 		ephemeral:  ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
 	}
+	c.publisher = newPublisher(c)
 	if config.Transport == nil {
 		c.transport = newTransport(config.TLS)
 		config.Transport = c.transport
@@ -114,7 +126,7 @@ func Connect(config Config) (*Client, error) {
 			return nil, err
 		}
 		if c.transport != nil && !config.DisableSharedRequests {
-			endpoint.api = newSharingAPI(c, endpoint)
+			endpoint.api, endpoint.feeds = newSharingAPI(c, endpoint), newAddressFeeds(c, endpoint)
 		}
 		c.endpoints = append(c.endpoints, endpoint)
 	}
@@ -139,9 +151,9 @@ func (config Config) check() error {
 	return checkToken(config.Token)
 }
 
-// Close ends the client's waits, tasks, schedules and watches, and releases its locks, permits and ephemeral keys. Work
-// under a lock or permit has 5 seconds to return, or its claim is left to expire: call Close from such work only with
-// `go`. Before that, a job has its [Grace] and 5 seconds, and may use locks. Later calls fail with [ErrStopped].
+// Close ends the client's waits, tasks, schedules, watches and subscriptions, and releases its locks, permits and ephemeral
+// keys. Work under a lock or permit has 5 seconds to return, or its claim is left to expire: call Close from such work
+// only with `go`. Before that, a job has its [Grace] and 5 seconds, and may use locks. Later calls fail with [ErrStopped].
 //
 // An [AttachedNode] first gives its running handlers half a second. Then it gives up its leadership and keys, and waits
 // up to 5 seconds for its handlers and tasks.
@@ -160,6 +172,7 @@ func (c *Client) Close() error {
 		c.releaseClaims()
 		c.calls.closeWithin(closeDrainTimeout)
 		c.finishClose()
+		c.background.closeWithin(closeDrainTimeout) // at once, unless the program's logger or transport blocks
 		c.closeIdleConnections()
 	})
 	return nil

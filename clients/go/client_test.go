@@ -83,6 +83,8 @@ func TestWrongTokenFailsEachKindOfCall(t *testing.T) {
 		errOf(client.Put(ctx, "k", "v")),
 		errOf(client.Mirror(ctx, "k")),
 		errOf(client.Broadcast(ctx, nil)),
+		client.Publish(ctx, "k", nil),
+		errOf(client.Subscribe(ctx, "k")),
 		client.WhileLocked(ctx, "k", noTask),
 		client.Schedule(ctx, "k", "@daily", noJob),
 	} {
@@ -169,6 +171,9 @@ func TestOlderNodeDoesWhatItHasAndRefusesTheRest(t *testing.T) {
 		errOf(client.Mirror(ctx, "k")),
 		firstError(client.List(ctx, "")),
 		client.Schedule(ctx, "k", "@daily", noJob),
+		client.Publish(ctx, "k", nil),
+		errOf(client.Subscribe(ctx, "k")),
+		errOf(connect(t, hedgerow.Config{Addresses: urls, Token: readOnlyToken}).Subscribe(ctx, "k")),
 	} {
 		expectError(t, err, hedgerow.ErrNotSupported, "update")
 	}

@@ -43,6 +43,8 @@ type endpoint struct {
 	token     string
 	tokenFunc func(context.Context) (string, error)
 	blocks    *blockMeter
+	// nil if each stream has a request of its own.
+	feeds *addressFeeds
 	// The attachment of this process to the node, or nil.
 	attachment atomic.Pointer[pb.AttachResponse]
 }

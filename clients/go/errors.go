@@ -69,6 +69,10 @@ type Error struct {
 	proxyStatus int
 	// Whether a request has failed because this process was blocked.
 	isBlock bool
+	// Whether the failure is that of a feed, which has moved the client to the next address.
+	hasMovedAddress bool
+	// Whether a gateway that speaks Connect has not allowed the method.
+	isDeniedByGateway bool
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("hedgerow: %s (%s)", e.Message, e.Code) }
@@ -134,6 +138,9 @@ func encodingError() *Error {
 func closedError() *Error { return newError(ErrStopped, nil, "the client is closed") }
 
 func nodeError(message string, detail *pb.ErrorDetail) *Error {
+	if failure := olderSubscribeError(message, detail); failure != nil {
+		return failure
+	}
 	return &Error{
 		Code:       Code(detail.Code),
 		Message:    withUpdateHint(message),

@@ -8,7 +8,7 @@ import (
 func (c *Client) eachQueue(visit func(*callQueue)) {
 	for _, endpoint := range c.endpoints {
 		sharing := endpoint.api.(*sharingAPI)
-		for _, q := range []*callQueue{sharing.reads, sharing.writes, sharing.claims} {
+		for _, q := range []*callQueue{sharing.reads, sharing.watchReads, sharing.writes, sharing.claims} {
 			q.mu.Lock()
 			visit(q)
 			q.mu.Unlock()
@@ -52,6 +52,13 @@ func (c *Client) RecordBlock(duration time.Duration) {
 	c.blocks.mu.Lock()
 	defer c.blocks.mu.Unlock()
 	c.blocks.blocks = append(c.blocks.blocks, block{duration, time.Now()})
+}
+
+// UnreadBytes returns the size of the responses that wait for their consumers.
+func (c *Client) UnreadBytes() int {
+	c.feedMu.Lock()
+	defer c.feedMu.Unlock()
+	return c.unread.bytes
 }
 
 // CurrentURL returns the address that the next call goes to.

@@ -40,6 +40,15 @@ func withUpdateHint(message string) string {
 	return message
 }
 
+// olderSubscribeError returns nil, unless an older node has refused Subscribe to a read-only token. It takes each call that
+// it does not know for a write.
+func olderSubscribeError(message string, detail *pb.ErrorDetail) *Error {
+	if Code(detail.Code) != ErrForbidden || !strings.HasPrefix(message, pb.HedgerowServiceSubscribeProcedure+" ") {
+		return nil
+	}
+	return newError(ErrNotSupported, nil, "Subscribe: the node is of an older release, which has no topics: update the nodes")
+}
+
 // checkContinuesPages fails if an older node has ignored the token of a history's page, and returned all versions.
 func checkContinuesPages(token string, page *pb.GetResponse) error {
 	if token != "" && page.NextPageToken == nil {

@@ -61,7 +61,9 @@ func (e *endpoint) failure(ctx context.Context, err error) *Error {
 	if isHedgerowError {
 		return own
 	}
-	return e.connectionError(err)
+	failure := e.connectionError(err)
+	failure.isDeniedByGateway = connect.IsWireError(err) && connect.CodeOf(err) == connect.CodePermissionDenied
+	return failure
 }
 
 // connectionError is ErrUnavailable if no connection was made. After any other failure the node may have got the request.

@@ -21,15 +21,19 @@ var errNotSent = errors.New("the call was not sent")
 // src/client/DESIGN.md has the rules, under "Shared requests".
 type sharingAPI struct {
 	api
-	reads, writes, claims *callQueue
+	reads, watchReads, writes, claims *callQueue
 }
 
 func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
-	queue := func(send sendBatch) *callQueue { return &callQueue{client: c, endpoint: e, send: send} }
+	queue := func(send sendBatch) *callQueue {
+		return &callQueue{client: c, endpoint: e, send: send, lateAfter: lateAfter}
+	}
+	sendReads := batchMethod(e.api.BatchReads,
+		func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })
 	return &sharingAPI{
-		api: e.api,
-		reads: queue(batchMethod(e.api.BatchReads,
-			func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })),
+		api:        e.api,
+		reads:      queue(sendReads),
+		watchReads: &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter},
 		writes: queue(batchMethod(e.api.BatchWrites,
 			func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })),
 		claims: queue(batchMethod(e.api.BatchClaims,
@@ -38,6 +42,9 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 }
 
 func (s *sharingAPI) Get(ctx context.Context, r *pb.GetRequest) (*pb.GetResponse, error) {
+	if r.Limit == watchReadVersions {
+		return share(ctx, s.watchReads, "Get", s.api.Get, r)
+	}
 	if (r.Limit != 0 && r.Limit != 1) || r.GetPageToken() != "" {
 		return s.api.Get(ctx, r)
 	}

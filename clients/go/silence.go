@@ -12,10 +12,10 @@ import (
 // A watch is broken after this time without a byte. Heartbeats come every 8 seconds.
 const watchIdleTimeout = 12 * time.Second
 
-// isWatch reports whether the request's method is one whose name begins with Watch.
+// isWatch reports whether the request's method is Subscribe, or one whose name begins with Watch.
 func isWatch(request *http.Request) bool {
 	method := request.URL.Path[strings.LastIndexByte(request.URL.Path, '/')+1:]
-	return strings.HasPrefix(method, "Watch")
+	return strings.HasPrefix(method, "Watch") || method == "Subscribe"
 }
 
 // openWatch sends a request that ends when the node is silent for watchIdleTimeout, or for the lease of an attachment.

@@ -1,0 +1,170 @@
+//go:build go1.25
+
+// Tests of feeds in simulated time, beyond the table in test/client-rules: tokens, contexts, memory and thousands of items.
+
+package hedgerow_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+func drain[T any](items func(func(T, error) bool)) {
+	for range items {
+	}
+}
+
+func TestEachTokenHasItsOwnFeedAndChangesIt(t *testing.T) {
+	simulateFeeds(t, tokensByContext, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		for _, token := range []string{"a", "b", "b", "a", "a"} {
+			must(client.Subscribe(withTestToken(t.Context(), token), "topic"))
+		}
+		expect(t, node.open(), "[3 2]")
+		expect(t, node.tokens, "map[ChangeFeed:[b a a] WatchFeed:[a b]]")
+	})
+}
+
+func TestEndOfAContextRemovesItsItemAlsoWithoutALoop(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		ctx, cancel := context.WithCancel(t.Context())
+		must(client.Subscribe(ctx, "first"))
+		second := must(client.Subscribe(t.Context(), "second"))
+		node.deliver("first", "unread")
+		expect(t, client.UnreadBytes() > 0, true)
+		cancel()
+		expect(t, []any{node.open(), client.UnreadBytes()}, "[[1] 0]")
+		second.Close()
+		expect(t, node.open(), "[]")
+	})
+}
+
+func TestWatchThatNoRequestCanCarryFailsNoOtherItem(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		node.set("WatchPrefix", refuse(hedgerow.ErrTooLarge, "shorten it"))
+		must(client.Subscribe(t.Context(), "topic"))
+		expectError(t, firstError(client.WatchPrefix(t.Context(), "\xff", "")), hedgerow.ErrInvalidArgument, "UTF-8")
+		expectError(t, firstError(client.WatchPrefix(t.Context(), strings.Repeat("x", 300_000), "")), hedgerow.ErrTooLarge, "shorten")
+		expect(t, []any{node.open(), len(node.seen("WatchFeed")), len(node.seen("ChangeFeed"))}, "[[1] 1 0]")
+	})
+}
+
+func TestThousandsOfWatchesStartWithTwoReadsInFlightAndDelayNoGet(t *testing.T) {
+	const watches, readTime = 1500, 900 * time.Millisecond // together longer than the timeout
+	simulateFeeds(t, hedgerow.Config{Timeout: 3 * time.Second}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		var inFlight atomic.Int32
+		read := func() {
+			if count := inFlight.Add(1); count > 2 {
+				t.Errorf("%d reads are in flight", count)
+			}
+			time.Sleep(readTime)
+			inFlight.Add(-1)
+		}
+		node.set("Get", func(ctx context.Context, body []byte) (*http.Response, error) {
+			if decode(body, &pb.GetRequest{}).Key != "other" {
+				read()
+			}
+			return reply(nil)(ctx, body)
+		})
+		node.set("BatchReads", func(_ context.Context, body []byte) (*http.Response, error) {
+			read()
+			var response pb.BatchReadsResponse
+			for index := range decode(body[envelopeBytes:], &pb.BatchReadsRequest{}).Calls {
+				response.Results = append(response.Results, &pb.BatchedResult{Index: uint32(index), Outcome: &pb.BatchedResult_Response{}})
+			}
+			return responseOf(http.StatusOK, "application/connect+proto", bytes.NewReader(frame(&response))), nil
+		})
+		for i := range watches {
+			go drain(client.Watch(t.Context(), fmt.Sprint(i)))
+		}
+		pass(readTime / 2)
+		began := time.Now()
+		expect(t, []any{has(t.Context(), client, "other"), time.Since(began)}, "[false 0s]")
+		pass(time.Minute)
+		expect(t, node.open(), []int{watches})
+	})
+}
+
+func TestThousandsOfItemsDialADeadAddressRarelyAndResumeInRequestsThatFit(t *testing.T) {
+	const watches = 2500
+	simulateFeeds(t, hedgerow.Config{Timeout: time.Minute}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		for i := range watches {
+			go drain(client.WatchPrefix(t.Context(), fmt.Sprint(i, strings.Repeat("x", i/2)), ""))
+		}
+		expect(t, node.open(), []int{watches})
+		node.set("WatchFeed", refuse(hedgerow.ErrUnavailable, "restarting"))
+		node.newest().writer.CloseWithError(io.ErrUnexpectedEOF)
+		pass(2 * time.Second)
+		if feeds := len(node.seen("WatchFeed")); feeds > 41 {
+			t.Fatalf("%d feeds in 2 seconds", feeds)
+		}
+		node.set("WatchFeed", node.watchFeed)
+		pass(2 * time.Second)
+		expect(t, []any{node.open(), node.log.count("level=")}, []any{[]int{watches}, 1})
+		for _, body := range node.seen("ChangeFeed") {
+			if adds := len(decode(body, &pb.ChangeFeedRequest{}).Add); adds > 1000 || len(body) > 256<<10 {
+				t.Fatalf("a change has %d items and %d bytes", adds, len(body))
+			}
+		}
+	})
+}
+
+func TestLateConsumerOfABrokenFeedDoesNotMoveTheAddressAgain(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{Addresses: []string{refusingURL}}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		late := must(client.Subscribe(t.Context(), "topic"))
+		node.newest().writer.CloseWithError(io.ErrUnexpectedEOF)
+		pass(time.Second)
+		expect(t, client.CurrentURL(), refusingURL)
+		node.set("Send", refuse(hedgerow.ErrOutcomeUnknown, "moves the address back"))
+		client.Send(t.Context(), nil)
+		expect(t, []any{take(late, 1), client.CurrentURL()}, []any{"[gap]", scriptedURL})
+	})
+}
+
+func TestSmallResponsesOfManySleepersCountWithTheirPlacesInTheQueues(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		var sleepers []*hedgerow.Subscription
+		for range 100 {
+			sleepers = append(sleepers, must(client.Subscribe(t.Context(), "topic")))
+		}
+		node.deliver("topic", strings.Repeat("x", 10_000))
+		if bytes := client.UnreadBytes(); bytes < 10_000+100*8 || bytes > 20_000 {
+			t.Fatalf("the response counts %d bytes", bytes)
+		}
+		for i, sleeper := range sleepers {
+			if i%2 == 0 {
+				take(sleeper, 1)
+			} else {
+				sleeper.Close()
+			}
+		}
+		expect(t, []any{node.open(), client.UnreadBytes()}, "[[50] 0]")
+	})
+}
+
+func TestAboveTheClientsLimitTheOldestUnreadResponsesGo(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		var sleepers []*hedgerow.Subscription
+		for i := range 11 {
+			sleepers = append(sleepers, must(client.Subscribe(t.Context(), fmt.Sprint(i))))
+		}
+		node.deliver("3", "taken")
+		for i := range 11 {
+			if i == 10 {
+				expect(t, take(sleepers[3], 1), "[taken]") // its oldest response is no longer the client's
+			}
+			node.deliver(fmt.Sprint((i+5)%11), "small", strings.Repeat("x", 3<<20))
+		}
+		expect(t, []any{node.open(), client.UnreadBytes() <= 32<<20}, "[[10] true]")
+		expect(t, [][]string{take(sleepers[3], 1), take(sleepers[5], 1), take(sleepers[6], 1)}, "[[small] [gap] [small]]")
+	})
+}

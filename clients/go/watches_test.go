@@ -1,0 +1,77 @@
+package hedgerow_test
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"runtime/pprof"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+func TestSleepingConsumerLeavesTheFeedDelaysNoOtherAndGetsEveryVersion(t *testing.T) {
+	ctx, writer := begin(t)
+	proxy := newNodeProxy(t, addresses[0])
+	client := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}})
+	mirror := must(client.Mirror(ctx, "asleep"))
+	next, stop := iter.Pull2(client.WatchFrom(ctx, "asleep", ""))
+	defer stop()
+	value := func(number int) string { return fmt.Sprint(number, strings.Repeat("x", 300_000)) }
+	expectNext := func(number int) {
+		entry, err, _ := next()
+		expect(t, must(entry, err).Value == value(number), true)
+	}
+	must(writer.Put(ctx, "asleep", value(0)))
+	expectNext(0)
+	for number := 1; number < 8; number++ {
+		must(writer.Put(ctx, "asleep", value(number)))
+	}
+	until(t, "the mirror has the last version", func() bool { entry, _ := mirror.Get("asleep"); return entry.Value == value(7) })
+	until(t, "an item is removed, or the feed was replaced", func() bool {
+		for _, request := range proxy.seen("ChangeFeed") {
+			if len(decode(request.body, &pb.ChangeFeedRequest{}).Remove) > 0 {
+				return true
+			}
+		}
+		return len(proxy.seen("WatchFeed")) > 1
+	})
+	for number := 1; number < 8; number++ {
+		expectNext(number)
+	}
+	expect(t, len(proxy.seen("WatchLog"))+len(proxy.seen("WatchPrefix")), 0)
+}
+
+func TestNoGoroutineOrConnectionOfAFeedOrPublisherOutlivesClose(t *testing.T) {
+	ctx, _ := begin(t)
+	var connections atomic.Int32
+	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(must(url.Parse(addresses[0]))))
+	proxy.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		connections.Add(map[http.ConnState]int32{http.StateNew: 1, http.StateClosed: -1}[state])
+	}
+	proxy.Start()
+	t.Cleanup(proxy.Close)
+	client := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}})
+	// Each goroutine inherits the labels of the one that starts it.
+	pprof.Do(ctx, pprof.Labels("test", t.Name()), func(ctx context.Context) {
+		must(client.Mirror(ctx, "outlives/"))
+		must(client.Subscribe(ctx, "outlives"))
+		expect(t, client.Publish(ctx, "outlives", nil), nil)
+	})
+	hasGoroutines := func() bool {
+		var profile strings.Builder
+		expect(t, pprof.Lookup("goroutine").WriteTo(&profile, 1), nil)
+		return strings.Contains(profile.String(), `"test":"`+t.Name()+`"`)
+	}
+	expect(t, []bool{hasGoroutines(), connections.Load() > 0}, "[true true]")
+	client.Close()
+	until(t, "all have ended", func() bool { return !hasGoroutines() && connections.Load() == 0 })
+}

@@ -34,8 +34,9 @@ export interface ClientOptions {
   /** Default: the platform's fetch, which bypasses the environment's proxy for this machine's own addresses. */
   readonly fetch?: Fetch | undefined;
   /**
-   * Whether concurrent reads, writes and calls of locks may share a request, which is faster. Default true. Never with
-   * `interceptors` or `fetch`, which see each call.
+   * Whether concurrent reads, writes and calls of locks may share a request, which is faster. With `connect` and `attach`,
+   * watches, mirrors and subscriptions then share one stream. Default true. Never with `interceptors` or `fetch`, which
+   * see each call.
    */
   readonly shareRequests?: boolean | undefined;
 }

@@ -92,6 +92,14 @@ export class Operation {
     });
   }
 
+  /** Calls `run` with the reason when the operation ends, unless it is disposed before. It costs less than the signal. */
+  onEnd(run: (reason: HedgerowError) => void): void {
+    this.#arm();
+    this.#racing ??= new Set();
+    if (this.#reason === null) this.#racing.add(run);
+    else run(this.#reason);
+  }
+
   /** Ends everything still in progress, since no caller waits. Does nothing if the operation has ended. */
   abandon(): void {
     if (this.#reason !== null || !this.#armed) return;

@@ -8,6 +8,7 @@ import type {
   WatchOptions,
 } from "../../api/watches.ts";
 import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
+import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import {
@@ -48,16 +49,14 @@ export class ClientWatches {
     this.#client = options.reportingClient((error) => this.#logRefusal(error));
   }
 
-  async *watch(key: string, { fromId, signal }: WatchOptions = {}): AsyncGenerator<LogEntry> {
+  watch(key: string, { fromId, signal }: WatchOptions = {}): AsyncGenerator<LogEntry> {
     const open = () => this.#client.watchLog({ key, fromId }, this.#callOf(signal));
-    for await (const { entry } of this.#responsesOf(open, signal))
-      if (entry !== undefined) yield entryFromWire(entry);
+    return this.#responsesOf(open, signal, ({ entry }) => entryFromWire(entry as Entry));
   }
 
-  async *watchPrefix(options: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
-    const { prefix, cursor = "", signal } = options;
+  watchPrefix({ prefix, cursor = "", signal }: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
     const open = () => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(signal));
-    for await (const response of this.#responsesOf(open, signal)) yield batchFromWire(response);
+    return this.#responsesOf(open, signal, batchFromWire);
   }
 
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
@@ -89,7 +88,7 @@ export class ClientWatches {
     const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
     const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
     try {
-      for await (const response of this.#responsesOf(open, signal)) {
+      for await (const response of this.#responsesOf(open, signal, (each) => each)) {
         if (hasJumped()) return;
         yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
       }
@@ -101,18 +100,19 @@ export class ClientWatches {
   }
 
   /**
-   * Yields the responses of a watch, and ends without an error when the signal aborts. Only a watch without a response
+   * Yields the converted responses of a watch, and ends without an error when the signal aborts. Only a watch without a response
    * has a limit of retries. If `overloaded` uses these up, the address is right, so the watch begins again.
    */
-  async *#responsesOf<T>(
+  async *#responsesOf<T, Result>(
     open: () => AsyncIterable<T>,
     signal: AbortSignal | undefined,
-  ): AsyncGenerator<T> {
+    convert: (response: T) => Result,
+  ): AsyncGenerator<Result> {
     for (let hasResponse = false; ;) {
       try {
         for await (const response of open()) {
           hasResponse = true;
-          yield response;
+          yield convert(response);
         }
         return;
       } catch (error) {

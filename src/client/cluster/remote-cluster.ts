@@ -5,6 +5,7 @@ import {
   checkWatch,
   OPTIONS_OF,
 } from "../../api/checks/arguments.ts";
+import { checkPublish, checkSubscribe } from "../../api/checks/topics.ts";
 import type { Cluster, ClusterClient } from "../../api/cluster.ts";
 import type * as api from "../../api/index.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
@@ -136,6 +137,17 @@ export class RemoteCluster implements ClusterClient {
     this.call(() => {
       checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
       return this.parts.messages.broadcast(data, options);
+    });
+
+  readonly publish: Cluster["publish"] = (topic, data, options) =>
+    this.call(() =>
+      this.parts.publisher.publish(topic, checkPublish(topic, data, options), options),
+    );
+
+  readonly subscribe: Cluster["subscribe"] = (topic, options) =>
+    this.call(() => {
+      checkSubscribe(topic, options);
+      return this.parts.topics.subscribe(topic, options);
     });
 
   readonly listMembers: Cluster["listMembers"] = (options) =>

@@ -17,12 +17,16 @@ import {
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
 import { Calls } from "../transport/calls.ts";
 import { withFix } from "../transport/connection.ts";
+import { ClientFeeds } from "../transport/feed/client-feeds.ts";
 import type { HttpClient } from "../transport/http-client.ts";
+import { NodeAddresses } from "../transport/node-addresses.ts";
+import { TopicPublisher } from "../transport/topic-publisher.ts";
 import { RequestChecker } from "../transport/request-checker.ts";
 import { ClientKeys } from "./client-keys.ts";
 import { ClientMessages } from "./client-messages.ts";
 import { ClientScheduleAdmin } from "./client-schedule-admin.ts";
 import { ClientSchedules } from "./client-schedules.ts";
+import { ClientTopics } from "./client-topics.ts";
 import { ClientWatches } from "./client-watches.ts";
 
 /** Additional milliseconds for the node's own error, which is more specific than a timeout. */
@@ -63,6 +67,8 @@ export interface RemoteParts {
   readonly keys: ClientKeys;
   readonly watches: ClientWatches;
   readonly messages: ClientMessages;
+  readonly publisher: TopicPublisher;
+  readonly topics: ClientTopics;
   readonly claims: ClientClaims;
   readonly tasks: LockedTasks;
   readonly schedules: ClientSchedules;
@@ -80,13 +86,15 @@ export function createRemoteParts(
   const { clock, random } = runtime;
   const warner = new RateLimitedWarner(clock, logger);
   const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
-  const { urls, timeoutMs } = checked;
+  const { urls, timeoutMs, authorization } = checked;
   if (urls.some(hasCredentials))
     logger.warn("an address has a user or password, which no node reads: give the option token");
 
   const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
   const send = withAttachmentHeader(http?.send ?? checked.http, attached);
-  const calls = new Calls({ ...checked, http: send }, runtime, shutdown);
+  const addresses = new NodeAddresses(urls);
+  const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
+  const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
   const checker = new RequestChecker(null);
   const client = clientOf(calls, clock, checker);
   const clientWith = (changed: Partial<CheckedClientOptions>) =>
@@ -154,6 +162,8 @@ export function createRemoteParts(
       reportingClient: (onRetry) => clientWith({ onRetry }),
     }),
     messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
+    publisher: new TopicPublisher({ runtime, calls, timeoutMs, authorization }),
+    topics: new ClientTopics({ clock, logger, calls, timeoutMs }),
     claims,
     tasks: new LockedTasks({
       runtime,

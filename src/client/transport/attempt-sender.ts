@@ -4,6 +4,7 @@ import {
   type DescMethod,
   type DescMethodStreaming,
   type DescMethodUnary,
+  type Message,
   type MessageInitShape,
   type MessageShape,
 } from "@bufbuild/protobuf";
@@ -20,9 +21,16 @@ import {
   plainCall,
   plainStream,
 } from "./connection.ts";
+import type { ClientFeeds } from "./feed/client-feeds.ts";
 import { withIdleTimeout } from "./idle-timeout.ts";
 import { type BatchableCallOptions, batchMethodOf } from "./sharing/call-kinds.ts";
 import type { SharedRequests } from "./sharing/shared-requests.ts";
+import {
+  itemRequestOf,
+  SingleStream,
+  type WatchStream,
+  type WatchStreamEnd,
+} from "./watch-stream.ts";
 
 /** Streams that always have heartbeats. */
 const WITH_HEARTBEATS: ReadonlySet<DescMethod> = new Set([
@@ -45,18 +53,25 @@ export type StreamInputOf<I extends DescMessage> =
 /** Only Connect's transport gives a trailer. */
 type AttemptResponse<Body> = PlainResponse<Body> & { readonly trailer?: Headers };
 
+/** A stream of a watch or subscription, with its first response. */
+interface RespondingStream<Response = Message> {
+  readonly stream: WatchStream<Response>;
+  readonly first: Response | WatchStreamEnd;
+}
+
 /**
- * Sends one attempt of a call to one address. An attempt travels in a shared request, as a plain request of its own, or
+ * Sends one attempt of a call to one address. An attempt travels in a shared request or a feed, as a plain request of its own, or
  * through Connect's transport, which is slower but has interceptors, headers and trailers.
  */
 export class AttemptSender {
   readonly #transports: ReadonlyMap<string, Transport>;
 
-  /** `shutdown` ends all attempts. */
+  /** `feeds` is null for a client with single streams. `shutdown` ends all attempts. */
   constructor(
     private readonly options: CheckedClientOptions,
     private readonly clock: Clock,
     private readonly shared: SharedRequests,
+    private readonly feeds: ClientFeeds | null,
     private readonly shutdown: AbortSignal | undefined,
   ) {
     this.#transports = new Map(options.urls.map((url) => [url, connectionTo({ ...options, url })]));
@@ -94,6 +109,24 @@ export class AttemptSender {
       return this.#openWatch(url, method, first, signal, headers, options);
     const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
     return this.#transportTo(url).stream(method, signal, undefined, headers, input);
+  }
+
+  /** Opens a stream of WatchLog, WatchPrefix or Subscribe, and awaits its first response. It ends with `operation`. */
+  async watch<I extends DescMessage, O extends DescMessage>(
+    url: string,
+    method: DescMethodStreaming<I, O>,
+    request: MessageShape<I>,
+    options: CallOptions,
+    operation: Operation,
+  ): Promise<RespondingStream<MessageShape<O>>> {
+    const { feeds } = this;
+    const mayShare = feeds !== null && this.options.shareRequests && this.#isPlain(options);
+    const item = mayShare ? await this.#joinFeed(feeds, url, method, request, operation) : null;
+    if (item !== null) return item as RespondingStream<MessageShape<O>>;
+    const response = await this.stream(url, method, [request], options, operation);
+    const onEnded = () => response.trailer && options.onTrailer?.(response.trailer);
+    const stream = new SingleStream(response.header, response.message, operation, onEnded);
+    return { stream, first: await stream.next() } as RespondingStream<MessageShape<O>>;
   }
 
   /** Makes an attempt through Connect's transport. Connect gets no deadline, since a test may fake its timer. */
@@ -147,6 +180,28 @@ export class AttemptSender {
         })
       : await plainCall(connection, method, encoded, attempt);
     return response as PlainResponse<MessageShape<O>>;
+  }
+
+  /** Returns null if the request needs a stream of its own. A refused feed is no attempt. */
+  async #joinFeed(
+    feeds: ClientFeeds,
+    url: string,
+    method: DescMethod,
+    request: Message,
+    operation: Operation,
+  ): Promise<RespondingStream | null> {
+    const bytes = codecOf(method).request.serialize(request).length;
+    if (!feeds.carries(url, bytes)) return null;
+    const { http, headers } = this.options;
+    // Read here, since a token's function may depend on the caller's context.
+    const authorization = await operation.race(this.options.authorization());
+    const item = itemRequestOf(method, request);
+    while (feeds.carries(url, bytes)) {
+      const stream = feeds.add({ url, http, headers }, authorization, item, bytes, operation);
+      const first = await stream.next();
+      if (first !== "reopen") return { stream, first };
+    }
+    return null;
   }
 
   /** Opens a stream with heartbeats. Like a unary call, it skips Connect's transport if it can. */

@@ -13,12 +13,14 @@ import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import {
   GetRequestSchema,
+  type GetResponse,
   HedgerowService,
+  type PublishRequest,
   SendToOwnerRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
 import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
-import { CallLimiter } from "../../concurrency/call-limiter.ts";
+import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { inCurrentContext } from "../../runtime/async-context.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -27,18 +29,30 @@ import { webRuntime } from "../../runtime/web.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 import { AttemptSender, type ClientStreamOptions, type StreamInputOf } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
+import type { ClientFeeds } from "./feed/client-feeds.ts";
 import { LogTime } from "./log-time.ts";
 import { NodeAddresses } from "./node-addresses.ts";
 import { fillVersions } from "./older-releases.ts";
 import { needsPages, wholeHistory } from "./pages.ts";
 import { Retrier } from "./retrier.ts";
-import { hasLastingEffect, idempotencyOf, isWrite, lacksId, mayRepeat } from "./retry-rules.ts";
+import {
+  hasLastingEffect,
+  idempotencyOf,
+  isOutcomeUnknownToClient,
+  isWrite,
+  lacksId,
+  mayRepeat,
+} from "./retry-rules.ts";
+import type { BatchableCallOptions } from "./sharing/call-kinds.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
+import { WatchOpener } from "./watch-opener.ts";
 
 /** Maximum milliseconds for an attempt of a write that a retry can follow. Later attempts need some of its valid time. */
 const MAX_WRITE_ATTEMPT_MS = 15_000;
 /** Maximum number of last valid times for one write. A write gets a new one only if no attempt had an effect. */
 const MAX_VALID_TIMES = 3;
+/** Limits of the reads with which watches start. One batch at a time needs few connections, and delays no other read. */
+const WATCH_START_BOUNDS = { ...CALL_BOUNDS, running: 256 };
 
 /**
  * Methods with a limit on concurrent calls, since programs call them thousands of times at once. Lock and permit
@@ -56,13 +70,25 @@ const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
   HedgerowService.method.sendToOwner,
 ]);
 
+/** The parts that all `Calls` of one client share. */
+export interface SharedCallParts {
+  readonly addresses: NodeAddresses;
+  readonly logTime: LogTime;
+  readonly requests: SharedRequests;
+  /** null: each watch gets a stream of its own. */
+  readonly feeds: ClientFeeds | null;
+}
+
 /**
  * Makes calls to any node that responds. It gives a call its deadline, its turn among concurrent calls, and a write its
  * id and last valid time. The `Retrier` repeats the call's attempts, and the `AttemptSender` sends each.
  */
 export class Calls {
+  readonly watches: WatchOpener;
+  readonly #shared: SharedCallParts;
   readonly #addresses: NodeAddresses;
   readonly #limiters: ReadonlyMap<DescMethodUnary, CallLimiter>;
+  readonly #watchStarts: CallLimiter;
   readonly #sender: AttemptSender;
   readonly #retrier: Retrier;
 
@@ -71,18 +97,28 @@ export class Calls {
     private readonly options: CheckedClientOptions,
     private readonly runtime: Runtime,
     private readonly shutdown?: AbortSignal,
-    addresses = new NodeAddresses(options.urls),
-    // The clock of leases may jump ahead with the time of day.
-    private readonly logTime = new LogTime(webRuntime().clock),
-    private readonly shared = new SharedRequests(runtime.clock, shutdown),
+    {
+      addresses = new NodeAddresses(options.urls),
+      // The clock of leases may jump ahead with the time of day.
+      logTime = new LogTime(webRuntime().clock),
+      requests = new SharedRequests(runtime.clock, shutdown),
+      feeds = null,
+    }: Partial<SharedCallParts> = {},
   ) {
+    const { clock } = runtime;
+    this.#shared = { addresses, logTime, requests, feeds };
     this.#addresses = addresses;
     const { signal } = new AbortController(); // a queued call notices the shutdown in its turn
     this.#limiters = new Map(
-      [...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]),
+      [...LIMITED].map((method) => [method, new CallLimiter(clock, signal)]),
     );
-    this.#sender = new AttemptSender(options, runtime.clock, shared, shutdown);
-    this.#retrier = new Retrier(options, runtime, addresses, this.#sender);
+    this.#watchStarts = new CallLimiter(clock, signal, WATCH_START_BOUNDS);
+    const sender = new AttemptSender(options, clock, requests, feeds, shutdown);
+    const retrier = new Retrier(options, runtime, addresses, sender);
+    this.#sender = sender;
+    this.#retrier = retrier;
+    const { graceMs } = options;
+    this.watches = new WatchOpener({ clock, graceMs, shutdown, addresses, retrier, sender });
   }
 
   /** URL of the node that gets the next call. */
@@ -92,15 +128,10 @@ export class Calls {
 
   /** Returns a `Calls` with other options. Unless `urls` differ, both call the same node. */
   with(changed: Partial<CheckedClientOptions>): Calls {
-    const addresses = changed.urls === undefined ? this.#addresses : undefined;
-    return new Calls(
-      { ...this.options, ...changed },
-      this.runtime,
-      this.shutdown,
-      addresses,
-      this.logTime,
-      this.shared,
-    );
+    const addresses =
+      changed.urls === undefined ? this.#addresses : new NodeAddresses(changed.urls);
+    const shared = { ...this.#shared, addresses };
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, shared);
   }
 
   unary<I extends DescMessage, O extends DescMessage>(
@@ -118,6 +149,35 @@ export class Calls {
     return this.#call(HedgerowService.method.get, options, (send) =>
       needsPages(request) ? wholeHistory(request, send) : send(request),
     );
+  }
+
+  /** Reads the two newest versions of a key, for its watch. The timeout begins when the read has its turn. */
+  async getForWatch(key: string, options: CallOptions): Promise<GetResponse> {
+    using turn = this.#begin(HedgerowService.method.get.name, options, Infinity);
+    const call: BatchableCallOptions = { ...options, startsWatch: true };
+    const read = () => this.get({ key, limit: 2n }, call);
+    return await this.#watchStarts.run(turn, 0, read, inCurrentContext);
+  }
+
+  /**
+   * Sends the request that `requestOf` creates for each attempt. That function may throw `NotSent`. After an unknown
+   * outcome the next call starts with another node.
+   */
+  async publish(requestOf: () => PublishRequest, options: CallOptions): Promise<void> {
+    const { publish } = HedgerowService.method;
+    using operation = this.#begin("publish", options, this.options.timeoutMs);
+    const attempt = async (url: string, attemptMs: number) => {
+      const request = requestOf();
+      try {
+        await this.#attempt(url, publish, request, attemptMs, {}, operation);
+      } catch (thrown) {
+        const error = failureOf(thrown);
+        if (isOutcomeUnknownToClient(error)) this.#addresses.leave(url, error);
+        throw error;
+      }
+    };
+    const rules = { idempotency: "at most once", retries: Infinity, hasEffect: true } as const;
+    await this.#retrier.run(operation, attempt, rules);
   }
 
   /** Calls `make` when the method's limiter admits it. All requests that it sends by `send` have one deadline. */
@@ -191,16 +251,17 @@ export class Calls {
     if ((request as { validUntil?: Timestamp }).validUntil !== undefined)
       return await this.#send(method, request, options, operation);
     for (let times = 1; ; times++) {
-      const micros = this.logTime.validUntil() ?? (await this.#fetchValidUntil(options, operation));
+      const micros =
+        this.#shared.logTime.validUntil() ?? (await this.#fetchValidUntil(options, operation));
       const validUntil = micros === null ? undefined : timestampOf(micros);
       try {
         const response = await this.#send(method, { ...request, validUntil }, options, operation);
-        this.logTime.update(microsOf((response as { timestamp?: Timestamp }).timestamp));
+        this.#shared.logTime.update(microsOf((response as { timestamp?: Timestamp }).timestamp));
         return response;
       } catch (error) {
         // After an attempt with an unknown outcome the error is `outcome_unknown`.
         if (!HedgerowError.is(error, "expired") || times === MAX_VALID_TIMES) throw error;
-        this.logTime.forget();
+        this.#shared.logTime.forget();
       }
     }
   }
@@ -211,12 +272,12 @@ export class Calls {
     const request = create(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
-      this.logTime.update(microsOf(logTime));
+      this.#shared.logTime.update(microsOf(logTime));
     } catch (error) {
       // A proxy may pass only writes. After other refusals the write has its own error.
       if (mayRepeat(failureOf(error), "read")) throw error;
     }
-    return this.logTime.validUntil();
+    return this.#shared.logTime.validUntil();
   }
 
   async #send<I extends DescMessage, O extends DescMessage>(
@@ -226,21 +287,8 @@ export class Calls {
     operation: Operation,
   ): Promise<MessageShape<O>> {
     const idempotency = idempotencyOf(method, request);
-    const call = async (url: string, timeoutMs: number) => {
-      const response = await this.#sender.unary(
-        url,
-        method,
-        request,
-        timeoutMs,
-        options,
-        operation,
-      );
-      // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
-      if (response.header.get("connection") === "close") this.#addresses.leave(url);
-      checkAcknowledgement(response.message);
-      fillVersions(response.message);
-      return response;
-    };
+    const call = (url: string, timeoutMs: number) =>
+      this.#attempt(url, method, request, timeoutMs, options, operation);
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
@@ -249,6 +297,22 @@ export class Calls {
     options.onHeader?.(response.header);
     if (response.trailer) options.onTrailer?.(response.trailer);
     return response.message;
+  }
+
+  async #attempt<I extends DescMessage, O extends DescMessage>(
+    url: string,
+    method: DescMethodUnary<I, O>,
+    request: MessageShape<I>,
+    timeoutMs: number,
+    options: CallOptions,
+    operation: Operation,
+  ) {
+    const response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
+    // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
+    if (response.header.get("connection") === "close") this.#addresses.leave(url);
+    checkAcknowledgement(response.message);
+    fillVersions(response.message);
+    return response;
   }
 
   #begin(what: string, options: CallOptions, defaultMs: number): Operation {

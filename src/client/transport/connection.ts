@@ -110,17 +110,31 @@ export async function plainStream(
   method: DescMethod,
   request: Message,
   signal: AbortSignal,
-  header = new Headers(),
+  header?: Headers,
 ): Promise<PlainResponse<AsyncIterable<Message>>> {
-  const codec = codecOf(method);
-  header.set("content-type", "application/connect+proto");
-  const body = encodeEnvelope(0, codec.request.serialize(request));
-  const response = await post(options, method, header, body, signal);
-  return { header: response.header, message: messagesOf(response.body, codec) };
+  const response = await openPlainStream(options, method, request, signal, header);
+  return { header: response.header, message: messagesOf(response.body, codecOf(method).response) };
 }
 
-async function* messagesOf(body: AsyncIterable<Uint8Array>, codec: Codec): AsyncGenerator<Message> {
-  const reader = new ResponseDecoder(codec.response, MAX_BYTES);
+/** Like `plainStream`, but leaves the response's body to the caller. */
+export function openPlainStream(
+  options: NodeConnectionOptions,
+  method: DescMethod,
+  request: Message,
+  signal: AbortSignal,
+  header = new Headers(),
+): Promise<UniversalClientResponse> {
+  header.set("content-type", "application/connect+proto");
+  const body = encodeEnvelope(0, codecOf(method).request.serialize(request));
+  return post(options, method, header, body, signal);
+}
+
+/** Yields the messages in the body of a stream's response. */
+export async function* messagesOf<T>(
+  body: AsyncIterable<Uint8Array>,
+  codec: Pick<Serialization<T>, "parse">,
+): AsyncGenerator<T> {
+  const reader = new ResponseDecoder(codec, MAX_BYTES);
   try {
     for await (const chunk of body) for (const message of reader.read(chunk)) yield message;
   } catch (error) {
@@ -142,7 +156,7 @@ function post(
   return sendRequest(options, { url, method: "POST", header, body, signal }, false);
 }
 
-async function* onlyChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+export async function* onlyChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
 }
 

@@ -3,6 +3,7 @@ export class NodeAddresses {
   #current = 0;
   /** URL of each node whose peer address is known. */
   readonly byNode = new Map<string, string>();
+  readonly #causes = new WeakSet<Error>();
 
   /** `urls`: HTTP listeners, at least one. */
   constructor(readonly urls: readonly string[]) {}
@@ -11,8 +12,15 @@ export class NodeAddresses {
     return this.urls[this.#current] as string;
   }
 
-  /** Moves from `url` to the next URL, unless another call has already done so. */
-  leave(url: string): void {
+  /**
+   * Moves from `url` to the next URL, unless another call has already done so. Each `cause` counts once: all items of a
+   * broken feed share its error, and a slow consumer may get that when the address works again.
+   */
+  leave(url: string, cause?: Error): void {
+    if (cause !== undefined) {
+      if (this.#causes.has(cause)) return;
+      this.#causes.add(cause);
+    }
     if (url === this.current) this.#current = (this.#current + 1) % this.urls.length;
   }
 

@@ -10,7 +10,7 @@ const HEADER_BYTES = 5;
  * Decodes the response of a Connect stream from chunks that may be cut anywhere, with Connect's errors. Its own reader
  * costs more than a short message, and the node's needs `Buffer`, which browsers lack.
  */
-export class ResponseDecoder {
+export class ResponseDecoder<T = Message> {
   /** The header or the data that is being filled from several chunks. */
   #part: Uint8Array | null = null;
   #filled = 0;
@@ -21,12 +21,12 @@ export class ResponseDecoder {
   #hasEnded = false;
 
   constructor(
-    private readonly codec: Serialization<Message>,
+    private readonly codec: Pick<Serialization<T>, "parse">,
     private readonly maxBytes: number,
   ) {}
 
   /** Yields the messages that this chunk completes. Throws the error with which the stream ends. */
-  *read(chunk: Uint8Array): Generator<Message, void, undefined> {
+  *read(chunk: Uint8Array): Generator<T, void, undefined> {
     for (let at = 0; at < chunk.length || this.#wanted === 0;) {
       const piece = chunk.subarray(at, at + this.#wanted - this.#filled);
       at += piece.length;

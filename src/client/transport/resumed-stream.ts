@@ -10,6 +10,7 @@ import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { mayRepeat } from "./retry-rules.ts";
+import type { OpenedWatch } from "./watch-opener.ts";
 
 /** Pause before the next stream, in milliseconds. A stream may respond at once, and break right after that. */
 const REOPEN_PAUSE_MS = 50;
@@ -25,47 +26,61 @@ export interface Resumable<I extends DescMessage, O extends DescMessage> {
   readonly deadline: number;
   /** Whether a node has responded to an earlier call of this watch. Default false. */
   readonly isEstablished?: boolean;
+  /** Timeout in milliseconds of the watch's first response. Default: a number of retries. */
+  readonly firstResponseMs?: number | undefined;
+  /** Replaces the error of an attempt that has no response. */
+  attemptError?(error: HedgerowError): HedgerowError;
 }
 
-/** Yields the responses of a stream. If it breaks off or falls silent, the next node continues it. */
-export function resumedStream<I extends DescMessage, O extends DescMessage>(
+/**
+ * Yields the responses of a stream. If it breaks off or falls silent, the next node continues it. After
+ * `unauthenticated` it opens again, as in `reopenedWhenRefused`. Other watches may share a response.
+ */
+export async function* resumedStream<I extends DescMessage, O extends DescMessage>(
   calls: Calls,
   clock: Clock,
-  stream: Resumable<I, O>,
+  watch: Resumable<I, O>,
   options: CallOptions,
 ): AsyncGenerator<MessageShape<O>, void, undefined> {
-  const state = { isEstablished: stream.isEstablished ?? false };
-  return reopenedWhenRefused(clock, () => streamAcrossNodes(calls, clock, stream, state, options));
-}
-
-/** Sets `state.isEstablished` at the first response. */
-async function* streamAcrossNodes<I extends DescMessage, O extends DescMessage>(
-  calls: Calls,
-  clock: Clock,
-  { method, request, failureIn, deadline }: Resumable<I, O>,
-  state: { isEstablished: boolean },
-  options: CallOptions,
-): AsyncGenerator<MessageShape<O>, void, undefined> {
-  // Once a node has responded, retries are unlimited, so the watch outlasts any outage.
-  for (let retries = state.isEstablished ? Infinity : undefined; ; retries = Infinity) {
-    const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
-    const responses = calls.stream(method, [request()], call, retries);
-    let hasResponded = false;
+  const { method, request, failureIn, deadline, firstResponseMs, attemptError } = watch;
+  let { isEstablished = false } = watch;
+  let refusals = 0;
+  /** The address of a stream that the client itself has ended. */
+  let url: string | undefined;
+  for (;;) {
+    let opened: OpenedWatch<MessageShape<O>> | null = null;
+    let pauseMs = 0;
     try {
-      for await (const response of responses) {
-        hasResponded = true;
-        state.isEstablished = true;
+      const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
+      // Once a node has responded, retries are unlimited, so the watch outlasts any outage.
+      const retries = isEstablished ? Infinity : undefined;
+      const timeoutMs = isEstablished ? undefined : firstResponseMs;
+      const rules = { retries, timeoutMs, url, attemptError };
+      opened = await calls.watches.open(method, request(), call, rules);
+      const { stream } = opened;
+      options.onHeader?.(stream.header);
+      for (let response = opened.first; response !== "reopen"; response = await stream.next()) {
+        if (response === "ended") return;
+        isEstablished = true;
+        refusals = 0;
         yield response;
         const failure = failureIn?.(response);
-        if (failure) await responses.throw(failure); // the stream leaves its node, and throws the failure
+        if (failure) throw failure;
       }
-      return;
-    } catch (error) {
+      url = opened.url;
+    } catch (thrown) {
+      url = undefined;
+      const error = opened ? calls.watches.failureOf(opened, thrown) : HedgerowError.from(thrown);
       // A stream that ends without a response has used up its retries.
-      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "read")) throw error;
-      if (clock.now() >= deadline) throw error;
+      if (opened !== null && mayRepeat(error, "read") && clock.now() < deadline)
+        pauseMs = REOPEN_PAUSE_MS;
+      else if (error.code === "unauthenticated" && refusals++ < MAX_REOPENINGS)
+        pauseMs = REFUSED_PAUSE_MS;
+      else throw error;
+    } finally {
+      opened?.stream.close();
     }
-    await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {}); // the next stream reports an abort
+    if (pauseMs > 0) await sleep(clock, pauseMs, options.signal).catch(() => {}); // the next stream reports an abort
   }
 }
 

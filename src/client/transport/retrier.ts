@@ -47,6 +47,8 @@ interface AttemptRules {
   readonly hasEffect?: boolean;
   /** Maximum milliseconds of an attempt, if the call can be retried at another address. Default: no limit. */
   readonly maxAttemptMs?: number;
+  /** Address of the first attempt. Default: the current one. */
+  readonly firstUrl?: string | undefined;
 }
 
 /** Repeats the attempts of a call at one address after another, as far as that is safe and the deadline allows. */
@@ -67,12 +69,13 @@ export class Retrier {
   async run<T>(
     operation: Operation,
     send: (url: string, timeoutMs: number) => Promise<T>,
-    { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity }: AttemptRules,
+    rules: AttemptRules,
   ): Promise<T> {
+    const { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity } = rules;
     const { clock } = this.runtime;
     let hadUnknownOutcome = false;
-    for (let attempt = 0; ; attempt++) {
-      const url = this.addresses.current;
+    let url = rules.firstUrl ?? this.addresses.current;
+    for (let attempt = 0; ; attempt++, url = this.addresses.current) {
       const began = clock.now();
       try {
         const { ended } = operation;
@@ -94,7 +97,8 @@ export class Retrier {
         const isOver = !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
         if (isOver || !mayRepeat(error, idempotency)) {
           // The node may hang, or is about to stop. So the next call starts with another node.
-          if (error.code === "timeout" || error.code === "stopped") this.addresses.leave(url);
+          if (error.code === "timeout" || error.code === "stopped")
+            this.addresses.leave(url, error);
           if (hasEffect && isSent && operation.ended !== null)
             throw interruptedError(operation.what, error);
           throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
@@ -147,8 +151,9 @@ export class Retrier {
   }
 
   /** Moves to the leader that the error names, if the client has its URL, else to the next node. */
-  async #switchNode(url: string, { leader }: HedgerowError, operation: Operation): Promise<void> {
-    this.addresses.leave(url);
+  async #switchNode(url: string, error: HedgerowError, operation: Operation): Promise<void> {
+    const { leader } = error;
+    this.addresses.leave(url, error);
     if (leader === undefined || leader.released || this.addresses.urls.length === 1) return;
     const { byNode } = this.addresses;
     if (!byNode.has(leader.address)) await this.#locate(operation);

@@ -1,5 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { CallOptions } from "@connectrpc/connect";
+import { HedgerowError } from "../../errors.ts";
 import {
   HedgerowService,
   SubscribeRequestSchema,
@@ -11,13 +12,15 @@ import { resumedStream } from "./resumed-stream.ts";
 
 /**
  * Yields the responses of a topic. The first confirms the subscription. If a stream breaks off, the next node continues
- * it, and its first response has a gap. Yields heartbeats only if the caller asks for them.
+ * it, and its first response has a gap. Yields heartbeats only if the caller asks for them. `confirmationMs` is the
+ * timeout of the first response.
  */
 export async function* subscribe(
   calls: Calls,
   clock: Clock,
   given: MessageInitShape<typeof SubscribeRequestSchema>,
   { timeoutMs = Infinity, ...options }: CallOptions,
+  confirmationMs?: number,
 ): AsyncGenerator<SubscribeResponse, void, undefined> {
   const { topic, heartbeats } = create(SubscribeRequestSchema, given);
   let state = "unconfirmed" as "unconfirmed" | "confirmed" | "interrupted";
@@ -25,10 +28,20 @@ export async function* subscribe(
     if (state === "confirmed") state = "interrupted";
     return { topic, heartbeats: true };
   };
+  const attemptError = (error: HedgerowError) => {
+    if (!lacksTopics(error)) return error;
+    const cause = olderReleaseError(error);
+    // During a rolling update, another node may have topics.
+    return state === "unconfirmed"
+      ? cause
+      : new HedgerowError("unavailable", cause.message, { cause });
+  };
   const stream = {
     method: HedgerowService.method.subscribe,
     request,
     deadline: clock.now() + timeoutMs,
+    firstResponseMs: confirmationMs,
+    attemptError,
   };
   for await (const response of resumedStream(calls, clock, stream, options)) {
     const previous = state;
@@ -37,4 +50,16 @@ export async function* subscribe(
     else if (previous === "unconfirmed" || heartbeats || response.gap || response.data.length > 0)
       yield response;
   }
+}
+
+/** An older release takes each unknown method for a write, and forbids it to a read-only token. */
+function lacksTopics({ code, message }: HedgerowError): boolean {
+  return (
+    code === "not_supported" || (code === "forbidden" && /Subscribe needs a token/.test(message))
+  );
+}
+
+function olderReleaseError(cause: HedgerowError): HedgerowError {
+  const message = "subscribe: the node has no topics: update the nodes to 0.6.0 or later";
+  return new HedgerowError("not_supported", message, { cause });
 }

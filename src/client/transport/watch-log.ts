@@ -30,7 +30,7 @@ export async function* watchLog(
     const { signal, headers } = options;
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     const call = { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
-    return (await calls.get({ key, limit: 2n }, call)).entries;
+    return (await calls.getForWatch(key, call)).entries;
   };
   const position = new WatchPosition(fromId ?? "");
   if (fromId === undefined) position.begin(await readNewest());

@@ -40,12 +40,13 @@ export async function* watchPrefix(
   for await (const response of resumedStream(calls, clock, watch, options)) {
     collected = collected.length === 0 ? response.entries : collected.concat(response.entries);
     if (response.partial) continue;
-    response.entries = collected;
+    // Other watches may share the response.
+    const batch = collected === response.entries ? response : { ...response, entries: collected };
     const state = stateOf(response);
     const hasChanged = collected.length > 0 || last === null || !isSameState(state, last);
     collected = [];
     last = state;
-    if (hasChanged || heartbeats || timed) yield response;
+    if (hasChanged || heartbeats || timed) yield batch;
   }
 }
 

@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import { Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError } from "../../../errors.ts";
 import type { BatchReadsResponse } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { Operation } from "../../../runtime/operation.ts";
@@ -8,18 +7,8 @@ import { failureOf, plainStream } from "../connection.ts";
 import type { HttpClient } from "../http-client.ts";
 import { isOutcomeUnknownToClient } from "../retry-rules.ts";
 import type { BatchMethod } from "./call-kinds.ts";
+import { isFromNode, isPageStatus, isRefusalInStream, isRefusingStatus } from "./refusals.ts";
 import { type SharedAttempt, withAuthorization } from "./shared-attempt.ts";
-
-/** Errors with which a node refuses a batch, and may accept its calls singly. */
-const REFUSALS = [
-  "not_supported",
-  "not_found",
-  "forbidden",
-  "too_large",
-  "invalid_argument",
-] as const;
-/** The same from a gateway, whose errors have no detail. */
-const GATEWAY_REFUSALS: ReadonlySet<Code> = new Set([Code.Unimplemented, Code.PermissionDenied]);
 
 export interface SentBatchOptions {
   readonly clock: Clock;
@@ -106,8 +95,7 @@ export class SentBatch {
     const mayHaveStarted =
       this.#status === 200 && (this.#received === "results" || !isFromNode(thrown));
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
-    // A proxy that answers an unknown path with a web page would fail each later batch too.
-    const isPage = this.#received === "no stream" && (this.#status === 200 || this.#status === 500);
+    const isPage = this.#received === "no stream" && isPageStatus(this.#status);
     if (isRefused || isPage) this.options.onRefused();
     for (const [index, call] of this.#open) {
       if (isRefused) void call.sendAlone();
@@ -119,20 +107,8 @@ export class SentBatch {
   /** Whether the address has declined the batch as such, before any of its calls has started. */
   #isRefusal(thrown: unknown, error: HedgerowError): boolean {
     if (this.#received === "no stream") return isRefusingStatus(this.#status);
-    if (this.#received === "results") return false;
-    if (isFromNode(thrown)) return HedgerowError.is(error, ...REFUSALS);
-    return thrown instanceof ConnectError && GATEWAY_REFUSALS.has(thrown.code);
+    return this.#received === "stream" && isRefusalInStream(thrown, error);
   }
-}
-
-/** A node's own error has a detail, and that of a gateway or the transport has none. */
-function isFromNode(thrown: unknown): boolean {
-  return thrown instanceof ConnectError && thrown.details.length > 0;
-}
-
-/** Whether a proxy declines a request with this HTTP status. 408 and 499 report an interruption, and 429 a rate limit. */
-function isRefusingStatus(status: number): boolean {
-  return (status >= 300 && status < 499 && status !== 408 && status !== 429) || status === 501;
 }
 
 function shortStreamError(): HedgerowError {

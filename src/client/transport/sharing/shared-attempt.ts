@@ -104,7 +104,7 @@ export class SharedAttempt {
   /** Ends the attempt with its result in a batch. `header`: that of the batch's response. */
   settle({ outcome }: BatchedResult, header: Headers): void {
     if (outcome.case === "response") this.#respond(outcome.value, header);
-    else if (outcome.case === "error") this.fail(errorOf(outcome.value));
+    else if (outcome.case === "error") this.fail(errorFromDetail(outcome.value));
     else if (outcome.case === "sendAlone" && outcome.value) void this.sendAlone();
     else this.fail(new HedgerowError("outcome_unknown", "the result is empty: update the client"));
   }
@@ -166,7 +166,12 @@ export function withAuthorization(
   return { ...connection, headers: async () => headersWith(authorization) };
 }
 
-function errorOf({ status, message, detail }: BatchedError): HedgerowError {
+/** The error of one call or item within a shared request. */
+export function errorFromDetail({
+  status,
+  message,
+  detail,
+}: Omit<BatchedError, keyof Message>): HedgerowError {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
   return fromConnectError(new ConnectError(message, status as Code, undefined, details));
 }

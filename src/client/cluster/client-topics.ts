@@ -1,0 +1,147 @@
+import type { Subscription, TopicMessage } from "../../api/topics.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
+import type { SubscribeResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { CallOptions, Clock } from "../../runtime/runtime.ts";
+import type { Calls } from "../transport/calls.ts";
+import { withFix } from "../transport/connection.ts";
+import { subscribe } from "../transport/subscribe.ts";
+
+export interface ClientTopicsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly calls: Calls;
+  /** Default timeout of a confirmation in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/** The library's subscriptions, as streams of the client API. The caller has checked all arguments. */
+export class ClientTopics {
+  readonly #calls: Calls;
+  /** The refusals that were logged since a subscription was last confirmed. So many subscriptions share one warning. */
+  readonly #logged = new Set<string>();
+
+  constructor(private readonly options: ClientTopicsOptions) {
+    this.#calls = options.calls.with({ onRetry: (error) => this.#logRefusal(error) });
+  }
+
+  async subscribe(topic: string, options: CallOptions = {}): Promise<Subscription> {
+    const { signal, timeoutMs = this.options.timeoutMs } = options;
+    const subscription = new ClientSubscription(signal, (closed) => {
+      const call = { signal: closed, onHeader: () => this.#logged.clear() };
+      return subscribe(this.#calls, this.options.clock, { topic }, call, timeoutMs);
+    });
+    await subscription.awaitConfirmation();
+    return subscription;
+  }
+
+  #logRefusal(error: HedgerowError): void {
+    const refusal = HedgerowError.is(error.cause, "not_supported") ? error.cause : error;
+    if (!HedgerowError.is(refusal, "not_supported", "overloaded")) return;
+    if (this.#logged.has(refusal.code)) return;
+    this.#logged.add(refusal.code);
+    const message = "a node has refused a subscription: trying again";
+    this.options.logger.warn(message, errorFields(refusal));
+  }
+}
+
+const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
+const NO_DATA: readonly Uint8Array[] = [];
+
+/** The messages of a subscription's responses, one by one. A generator would cost three promises for each. */
+class ClientSubscription implements Subscription, AsyncIterator<TopicMessage, undefined> {
+  readonly #closed = new AbortController();
+  readonly #unfollow: (() => void) | undefined;
+  readonly #responses: AsyncGenerator<SubscribeResponse, void, undefined>;
+  #state: "open" | "closed" = "open";
+  /** The rest of the last response: its gap, and its messages from `#taken` on. */
+  #hasGap = false;
+  #data = NO_DATA;
+  #taken = 0;
+  /** The read of the next response, which concurrent calls of `next` share. */
+  #reading: Promise<void> | null = null;
+
+  /** `open` gets a signal that aborts when the subscription closes. */
+  constructor(
+    signal: AbortSignal | undefined,
+    open: (closed: AbortSignal) => AsyncGenerator<SubscribeResponse, void, undefined>,
+  ) {
+    this.#responses = open(this.#closed.signal);
+    this.#unfollow = signal && onAbort(signal, () => this.#end(signal.reason));
+    if (signal?.aborted) this.#closed.abort(signal.reason);
+  }
+
+  /** Throws the errors of a read. */
+  async awaitConfirmation(): Promise<void> {
+    try {
+      this.#keep(await this.#responses.next());
+    } catch (error) {
+      this.#end();
+      throw error;
+    }
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<TopicMessage, undefined>> {
+    while (this.#state === "open") {
+      if (this.#hasGap) {
+        this.#hasGap = false;
+        return { done: false, value: { gap: true, data: new Uint8Array() } };
+      }
+      const shared = this.#data[this.#taken];
+      if (shared !== undefined) {
+        this.#taken++;
+        return { done: false, value: { gap: false, data: new Uint8Array(shared) } };
+      }
+      this.#reading ??= this.#read();
+      await this.#reading;
+    }
+    return DONE;
+  }
+
+  async return(): Promise<IteratorReturnResult<undefined>> {
+    this.#end();
+    return DONE;
+  }
+
+  async close(): Promise<void> {
+    this.#end();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #read(): Promise<void> {
+    this.#data = NO_DATA;
+    try {
+      this.#keep(await this.#responses.next());
+    } catch (error) {
+      if (this.#state === "closed") return;
+      this.#end();
+      throw withFix(error);
+    } finally {
+      this.#reading = null;
+    }
+  }
+
+  #keep({ done, value }: IteratorResult<SubscribeResponse, void>): void {
+    if (done) this.#end();
+    if (done || this.#state === "closed") return;
+    this.#hasGap = value.gap;
+    this.#data = value.data;
+    this.#taken = 0;
+  }
+
+  /** The abort ends the stream, even if no loop reads it. */
+  #end(reason?: unknown): void {
+    this.#state = "closed";
+    this.#data = NO_DATA;
+    this.#unfollow?.();
+    this.#closed.abort(reason);
+  }
+}

@@ -1,0 +1,167 @@
+import { errorFields, type HedgerowError } from "../../../errors.ts";
+import type { FeedItem } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Logger } from "../../../observe/logger.ts";
+import type { Operation } from "../../../runtime/operation.ts";
+import type { Clock } from "../../../runtime/runtime.ts";
+import { shownUrl } from "../../../runtime/text.ts";
+import type { NodeConnectionOptions } from "../connection.ts";
+import type { NodeAddresses } from "../node-addresses.ts";
+import { mayRepeat } from "../retry-rules.ts";
+import { withAuthorization } from "../sharing/shared-attempt.ts";
+import { ClientFeed, type FeedStep } from "./client-feed.ts";
+import type { FeedRequestFailure } from "./feed-requests.ts";
+import type { ItemEnd, ItemStream } from "./item-stream.ts";
+import { UnreadResponses } from "./unread-responses.ts";
+
+/** Maximum bytes of unread responses. */
+export interface UnreadLimits {
+  readonly watch: number;
+  readonly subscription: number;
+  readonly client: number;
+}
+
+/**
+ * A watch reads its versions again, and a page has 1 MiB. A subscription loses its messages, so it gets a node's whole
+ * ring. Decoded responses may take twice the bytes that they count.
+ */
+const UNREAD_BYTES: UnreadLimits = {
+  watch: 1024 * 1024,
+  subscription: 4 * 1024 * 1024,
+  client: 32 * 1024 * 1024,
+};
+/** Maximum bytes of an item's request. A larger one is invalid, and must not fail the request of other items. */
+const MAX_ITEM_BYTES = 64 * 1024;
+/** Milliseconds of single streams after an address has refused a feed. Then the node may have been updated. */
+const FEED_REFUSED_MS = 60_000;
+/** Feeds in a row whose ChangeFeed fails, after which the client gives up: the nodes behind a balancer may be cut off. */
+const MAX_FAILED_CHANGES = 3;
+/** Items that fail in a row at an address, after which its feeds open with a pause. Each has its own time to try again. */
+const MANY_FAILED_ITEMS = 100;
+/** That pause in milliseconds. Without it, a dead address would get thousands of connections a second. */
+const FEED_PAUSE_MS = 100;
+/** Milliseconds after a warning in which further broken feeds are logged at level info. */
+const WARNING_PAUSE_MS = 10_000;
+
+export interface ClientFeedsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly addresses: NodeAddresses;
+  /** Timeout of a ChangeFeed in milliseconds. */
+  readonly timeoutMs: number;
+  /** Default: those of all clients. */
+  readonly limits?: UnreadLimits;
+}
+
+/** What a client knows about the feeds of one address. */
+class AddressFeeds {
+  /** By the header with the token, since a token's function may depend on the caller's context. */
+  readonly open = new Map<string | undefined, ClientFeed>();
+  singleStreamsUntil = Number.NEGATIVE_INFINITY;
+  failedChanges = 0;
+  /** Items whose feeds failed to open since one last opened, and the time of the last such failure. */
+  failedItems = 0;
+  failedAt = Number.NEGATIVE_INFINITY;
+}
+
+/** The feeds of a client: at most one for each address and token. Decides when an address gets single streams instead. */
+export class ClientFeeds {
+  readonly #byUrl = new Map<string, AddressFeeds>();
+  readonly #limits: UnreadLimits;
+  readonly #unread: UnreadResponses;
+  #warnedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: ClientFeedsOptions) {
+    this.#limits = options.limits ?? UNREAD_BYTES;
+    this.#unread = new UnreadResponses(this.#limits.client);
+  }
+
+  /** Whether a request of this encoded length travels to this address in a feed. */
+  carries(url: string, requestBytes: number): boolean {
+    const { singleStreamsUntil } = this.#addressOf(url);
+    return requestBytes <= MAX_ITEM_BYTES && this.options.clock.now() >= singleStreamsUntil;
+  }
+
+  /** Adds an item that `carries` has accepted. It ends with `operation`. */
+  add(
+    connection: NodeConnectionOptions,
+    authorization: string | undefined,
+    request: FeedItem["request"],
+    requestBytes: number,
+    operation: Operation,
+  ): ItemStream {
+    const { watch, subscription } = this.#limits;
+    const maxUnreadBytes = request.case === "topic" ? subscription : watch;
+    const feed = this.#feedOf(connection, authorization);
+    return feed.add(request, requestBytes, maxUnreadBytes, operation);
+  }
+
+  #addressOf(url: string): AddressFeeds {
+    const address = this.#byUrl.get(url) ?? new AddressFeeds();
+    this.#byUrl.set(url, address);
+    return address;
+  }
+
+  #feedOf(connection: NodeConnectionOptions, authorization: string | undefined): ClientFeed {
+    const { clock, timeoutMs } = this.options;
+    const address = this.#addressOf(connection.url);
+    const open = address.open.get(authorization);
+    if (open !== undefined) return open;
+    const mustPause = address.failedItems >= MANY_FAILED_ITEMS;
+    const feed = new ClientFeed({
+      clock,
+      connection: withAuthorization(connection, authorization),
+      timeoutMs,
+      delayMs: mustPause ? address.failedAt + FEED_PAUSE_MS - clock.now() : 0,
+      unread: this.#unread,
+      onSuccess(step) {
+        address.failedItems = 0;
+        if (step === "changing") address.failedChanges = 0;
+      },
+      onFailure: (step, failure, items) =>
+        this.#handleFailure(connection.url, step, failure, items),
+      onEnd: () => void address.open.delete(authorization),
+    });
+    address.open.set(authorization, feed);
+    return feed;
+  }
+
+  #handleFailure(
+    url: string,
+    step: FeedStep,
+    { kind, error }: FeedRequestFailure,
+    items: number,
+  ): ItemEnd {
+    const { clock, addresses } = this.options;
+    const address = this.#addressOf(url);
+    const givesUp = step === "changing" && ++address.failedChanges >= MAX_FAILED_CHANGES;
+    if (givesUp || kind !== "failed") this.#useSingleStreams(url, error);
+    if (givesUp || kind === "refused") return "reopen";
+    if (mayRepeat(error, "read")) addresses.leave(url, error);
+    if (step === "opening") {
+      address.failedItems += items;
+      address.failedAt = clock.now();
+    } else {
+      this.#logBreak(url, error, items);
+    }
+    return error;
+  }
+
+  #logBreak(url: string, error: HedgerowError, items: number): void {
+    const { clock, logger } = this.options;
+    // A planned stop and a replaced token are no faults.
+    const isFault = error.code !== "stopped" && error.code !== "unauthenticated";
+    const level = isFault && clock.now() >= this.#warnedAt + WARNING_PAUSE_MS ? "warn" : "info";
+    if (level === "warn") this.#warnedAt = clock.now();
+    const fields = { address: shownUrl(url), items, ...errorFields(error) };
+    logger[level]("the feed of watches and subscriptions has broken", fields);
+  }
+
+  #useSingleStreams(url: string, error: HedgerowError): void {
+    const { clock, logger } = this.options;
+    const address = this.#addressOf(url);
+    address.singleStreamsUntil = clock.now() + FEED_REFUSED_MS;
+    address.failedChanges = 0;
+    const fields = { address: shownUrl(url), ...errorFields(error) };
+    logger.info("an address does not serve feeds: each watch gets its own stream", fields);
+  }
+}

@@ -1,5 +1,5 @@
 import { ConnectError } from "@connectrpc/connect";
-import { toConnectError } from "../rpc/errors.ts";
+import { fromConnectError, toConnectError } from "../rpc/errors.ts";
 import type { Dismissal } from "./dismissal.ts";
 import { stoppedReason } from "./connect/handlers.ts";
 import {
@@ -74,6 +74,11 @@ export class StreamTerminator {
       end.abort(toConnectError(refusal));
     }
   }
+}
+
+/** Whether the server's stop or a dismissal has ended the call. */
+export function isStop({ reason }: AbortSignal): boolean {
+  return reason instanceof ConnectError && fromConnectError(reason).code === "stopped";
 }
 
 /** Throws the reason if the server's stop or the caller's deadline has ended the call. A disconnect throws nothing. */

@@ -46,6 +46,7 @@ import { ClusterClaims } from "../claim-admin/cluster-claims.ts";
 import { HoldDirectory } from "../claim-admin/older-hold-directory.ts";
 import { SeedJoiner, type ResolveAddress } from "../members/seed-joiner.ts";
 import { BatchSizes } from "./batch-sizes.ts";
+import { FeedDirectory } from "./feed-directory.ts";
 import type { GoNodes } from "./go-nodes.ts";
 import { memberInfo, newRecord, peerState, stateName } from "./member-info.ts";
 import { MemberSharder } from "./member-sharder.ts";
@@ -101,6 +102,7 @@ export interface ClientParts extends Pick<
   | "attachServer"
   | "batchSizes"
   | "claims"
+  | "feeds"
   | "handover"
   | "holds"
   | "waits"
@@ -146,6 +148,7 @@ export class Core {
   readonly spill: Spill;
   readonly holds: HoldDirectory;
   readonly waits: ClientWaits;
+  readonly feeds: FeedDirectory;
   readonly reporter: ClusterReporter;
   readonly processReporter: ProcessReporter;
   readonly joining: SeedJoiner;
@@ -395,6 +398,9 @@ export class Core {
     this.#add(this.spill.host);
     this.holds = this.#add(new HoldDirectory(clock, { peers, others: () => groups.others() }));
     this.waits = this.#add(new ClientWaits(peers, () => groups.others()));
+    this.feeds = this.#add(
+      new FeedDirectory({ ...access, random: runtime.random, others: () => groups.others() }),
+    );
     this.reporter = this.#add(
       new ClusterReporter({ runtime, peers, limits, config, gossip, node: this }),
     );
@@ -597,7 +603,9 @@ export class Core {
 
   async metrics(): Promise<Family[]> {
     const { memberSideMetrics, storeMetrics, taskMetrics } = await import("./metrics.ts");
+    const feeds = this.feeds.count();
     const members = memberSideMetrics({
+      feeds,
       gossip: this.#gossip,
       observers: this.#observers,
       spill: this.spill,
@@ -609,7 +617,8 @@ export class Core {
     if (election === null) return [...members, ...attached];
     const { lease, leader } = election;
     const shards = this.#owners?.shardHolder.stats ?? {};
-    const stored = storeMetrics({ lease, leader, election, log, locks, semaphores, shards });
+    const parts = { lease, leader, election, log, locks, semaphores, shards };
+    const stored = storeMetrics({ ...parts, sharedWatches: feeds.sharedWatches });
     const tasks = taskMetrics(
       this.attachServer?.taskFailures ?? this.tasks.failures,
       this.schedules,

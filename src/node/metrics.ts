@@ -21,6 +21,7 @@ import { OUTCOMES } from "../schedules/schedule-state.ts";
 import type { Schedules } from "../schedules/schedules.ts";
 import type { BatchSizes } from "./batch-sizes.ts";
 import type { NodeCounts } from "./counts.ts";
+import type { FeedCounts } from "./feed-directory.ts";
 import { memberInfo } from "./member-info.ts";
 import type { NodeRoute } from "./node-route.ts";
 
@@ -36,6 +37,8 @@ export interface MeasuredStore {
   readonly semaphores: Semaphores;
   /** Empty if keys have no owners. */
   readonly shards: Partial<ShardStats>;
+  /** Items of feeds that the log does not count, since they share a watch. */
+  readonly sharedWatches: number;
 }
 
 /** Sources of the metrics of every node. */
@@ -44,11 +47,12 @@ export interface MeasuredNode {
   readonly observers: Observers;
   readonly spill: Spill;
   readonly topics: Topics;
+  readonly feeds: FeedCounts;
   readonly label: string;
 }
 
 export function memberSideMetrics(measured: MeasuredNode): Family[] {
-  const { gossip, observers, spill, topics, label } = measured;
+  const { gossip, observers, spill, topics, feeds, label } = measured;
   const build = { labels: { version, bun: Bun.version }, value: 1 };
   const { memory, disk, size, host } = spill;
   const used = by("medium", { memory: memory.used, disk: disk.used });
@@ -65,6 +69,11 @@ export function memberSideMetrics(measured: MeasuredNode): Family[] {
       counter hedgerow_spill_refusals_total ${host.capacity.refusals}
         Segments of other nodes that this node refused because it had no space.`,
     ...topicMetrics(topics),
+    ...metrics`
+      gauge hedgerow_feeds ${feeds.open} Open feeds: streams that carry a client's watches, mirrors and subscriptions.
+      gauge hedgerow_feed_items ${feeds.items} Watches, mirrors and subscriptions in these feeds.
+      counter hedgerow_feed_refusals_total ${feeds.refusals}
+        Items that this node refused, since their client or the node had too many.`,
   ];
 }
 
@@ -133,7 +142,7 @@ export function memberMetrics(gossip: Gossip, observers: Observers, label: strin
 }
 
 export function storeMetrics(measured: MeasuredStore): Family[] {
-  const { lease, leader, election, log, locks, semaphores, shards } = measured;
+  const { lease, leader, election, log, locks, semaphores, shards, sharedWatches } = measured;
   const isLeader = lease.heldLease() !== null;
   const [lock, permit] = [locks.stats, semaphores.stats];
   const { gains, losses, renewals, failures, iterations } = lease.stats;
@@ -163,7 +172,7 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
       Locks and permits that callers of this node hold.
     gauge hedgerow_claims_awaited ${by("kind", { lock: lock.waiting, permit: permit.waiting })}
       Locks and permits that callers of this node wait for.
-    gauge hedgerow_watches ${log.stats.watching} Callers of this node that watch a key or prefix.
+    gauge hedgerow_watches ${log.stats.watching + sharedWatches} Callers of this node that watch a key or prefix.
     gauge hedgerow_log_waiting_puts ${log.stats.waiting}
       Writes that wait for this node to commit them: as the leader, as direct writes, or while no leader responds.
     counter hedgerow_log_expired_keys_total ${by("cause", expiredKeys)}

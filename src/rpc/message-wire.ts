@@ -44,6 +44,11 @@ export class WireWriter {
     private at = 0,
   ) {}
 
+  /** Position of the next byte. */
+  get position(): number {
+    return this.at;
+  }
+
   number(value: number): void {
     let left = value;
     // Shifts would cut off numbers from 2^32 on.

@@ -56,8 +56,14 @@ export function clientOf(
   const { requestHeader } = context;
   const call = { remoteAddress: clientAddressOf(context), headers: requestHeader };
   const address = callerOf(call, limits);
-  const hasTokens = Boolean(limits.clientTokenFile || limits.clientTokens);
-  return hasTokens ? `${address} ${requestHeader.get("authorization")}` : address;
+  return requiresTokens(limits) ? `${address} ${requestHeader.get("authorization")}` : address;
+}
+
+/** Whether the listeners have checked the token of each call. */
+export function requiresTokens(
+  limits: Pick<ClientLimits, "clientTokenFile" | "clientTokens">,
+): boolean {
+  return Boolean(limits.clientTokenFile || limits.clientTokens);
 }
 
 /** Limits the concurrent streams of each client. */

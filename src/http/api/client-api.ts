@@ -51,6 +51,7 @@ import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
 import { Dismissal } from "../dismissal.ts";
+import { FeedCalls } from "../feed/feed-calls.ts";
 import { checkReadiness } from "../health.ts";
 import { apiBytesFor } from "../limits.ts";
 import { getSmallVersion, getVersions, listEntries, listKeys } from "./log-reads.ts";
@@ -122,6 +123,7 @@ export function createClientApi(
       );
     return { ...route, handle };
   };
+  const feeds = new FeedCalls(node, clock, limits, parts);
   const gated = [
     serve(status, async ({ askMembers, askLogTime, askReadiness, askProcesses = false }) => {
       const reporting = parts.processReporter.report(askProcesses); // never rejects
@@ -148,6 +150,14 @@ export function createClientApi(
         node.sendToOwner(key, data, { timeoutMs, signal }),
       ),
     })),
+    serve(methods.publish, async (request) => {
+      parts.topics.publish(request);
+      return {};
+    }),
+    serve(methods.changeFeed, async (request, call) => {
+      await feeds.changeFeed(request, call);
+      return {};
+    }),
     keepHoldRoute(holds),
     serve(spillClose, async ({ name }) => {
       await node.findSpill(name).close();
@@ -176,6 +186,8 @@ export function createClientApi(
     watchMembers: (request, context) => watchMembers(node, clock, request, context),
     watchLog: (request, context) => watchLog(node, clock, request, context),
     watchPrefix: (request, context) => watchPrefix(node, clock, request, context),
+    watchFeed: (request, context) => feeds.watchFeed(request, context),
+    subscribe: (request, context) => feeds.subscribe(request, context),
     watchAttachment: (request, context) => watchAttachment(parts, clock, request, context),
     holdLock: (request, context) => holdLock(node, clock, holds, request, context),
     holdSemaphore: (request, context) => holdSemaphore(node, clock, holds, request, context),

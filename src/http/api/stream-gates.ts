@@ -15,6 +15,8 @@ export function streamGates(maxStreams: number) {
     watchMembers: watches,
     watchLog: watches,
     watchPrefix: watches,
+    watchFeed: watches,
+    subscribe: gate("subscriptions"),
     streamToLeader: messages,
     streamBroadcast: messages,
     holdLock: holds,

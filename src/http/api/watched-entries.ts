@@ -11,9 +11,10 @@ let last: { readonly entries: readonly LogEntry[]; readonly wire: Entry[] } = {
 
 /** Converts a watcher's entries. Equal lists in a row get the same array, which is then encoded once. Do not change it. */
 export function watchedToWire(entries: readonly LogEntry[]): Entry[] {
-  const isSame =
-    entries.length === last.entries.length &&
-    entries.every((entry, i) => hasSameFields(entry, last.entries[i] as LogEntry));
-  if (!isSame) last = { entries, wire: entries.map(entryToWire) };
+  if (!hasSameEntries(entries, last.entries)) last = { entries, wire: entries.map(entryToWire) };
   return last.wire;
+}
+
+export function hasSameEntries(a: readonly LogEntry[], b: readonly LogEntry[]): boolean {
+  return a.length === b.length && a.every((entry, i) => hasSameFields(entry, b[i] as LogEntry));
 }

@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { HandlerContext } from "@connectrpc/connect";
 import type { MemberInfo } from "../../api/members.ts";
+import type { WatchBatch } from "../../api/watches.ts";
 import type {
   WatchLogRequest,
   WatchLogResponseSchema,
@@ -21,7 +22,7 @@ import { throwIfEnded } from "../stream-terminator.ts";
 /** Interval of heartbeats in milliseconds. Proxies end quiet requests by default, some after only 15 s. */
 export const HEARTBEAT_MS = 8_000;
 /** Interval of heartbeats in a `timed` stream, whose client counts silence as lag. */
-const TIMED_HEARTBEAT_MS = 2_000;
+export const TIMED_HEARTBEAT_MS = 2_000;
 
 /** Yields the versions of a key. */
 export function watchLog(
@@ -39,39 +40,74 @@ export function watchLog(
   return heartbeats ? withHeartbeats(clock, versions(), () => ({})) : versions();
 }
 
-/** Yields the batches of a prefix watch. Splits a batch that exceeds a page, since clients limit a message's size. */
+type PrefixResponse = MessageInitShape<typeof WatchPrefixResponseSchema>;
+
+/** Converts the batches of one prefix watch. Splits a batch that exceeds a page, since clients limit a message's size. */
+export class PrefixResponses {
+  /** The last complete batch without its entries. */
+  #last: PrefixResponse & { readonly cursor: string };
+  /** The batch in progress, with the entries that are left. */
+  #rest: WatchBatch | null = null;
+
+  /** `cursor`: that of the request. */
+  constructor(cursor: string) {
+    this.#last = { cursor };
+  }
+
+  get heartbeat(): PrefixResponse {
+    return this.#last;
+  }
+
+  /** Whether the batch in progress has a further response. */
+  get hasNext(): boolean {
+    return this.#rest !== null;
+  }
+
+  begin(batch: WatchBatch): void {
+    this.#rest = batch;
+  }
+
+  takeNext(): PrefixResponse {
+    const batch = this.#rest as WatchBatch;
+    const { entries, cursor, synced, error } = batch;
+    if (entries.length > 1) {
+      const { taken, more } = fillPage(entries, entryBytes, { ...PAGE_SIZE, count: Infinity });
+      if (more) {
+        this.#rest = { ...batch, entries: entries.slice(taken.length) };
+        return { entries: watchedToWire(taken), cursor: this.#last.cursor, partial: true };
+      }
+    }
+    this.#rest = null;
+    const outage = error && { code: error.code, message: error.message };
+    this.#last = { cursor, synced, outage };
+    return { cursor, synced, outage, entries: watchedToWire(entries) };
+  }
+}
+
+/** Yields the batches of a prefix watch. */
 export function watchPrefix(
   node: HedgerowNode,
   clock: Clock,
   { prefix, cursor: from, heartbeats, timed }: WatchPrefixRequest,
   { signal }: HandlerContext,
-): AsyncIterable<MessageInitShape<typeof WatchPrefixResponseSchema>> {
-  /** The last complete batch without its entries. */
-  let last: MessageInitShape<typeof WatchPrefixResponseSchema> & { cursor: string } = {
-    cursor: from,
-  };
-  async function* batches(): AsyncGenerator<typeof last> {
+): AsyncIterable<PrefixResponse> {
+  const responses = new PrefixResponses(from);
+  const heartbeat = () => responses.heartbeat;
+  async function* batches(): AsyncGenerator<PrefixResponse> {
     const watch = node.watch({ prefix, cursor: from === "" ? undefined : from, signal });
-    for await (const { entries, cursor, synced, error } of watch) {
-      let rest = entries;
-      while (rest.length > 1) {
-        const { taken, more } = fillPage(rest, entryBytes, { ...PAGE_SIZE, count: Infinity });
-        if (!more) break;
-        yield { entries: watchedToWire(taken), cursor: last.cursor, partial: true };
-        rest = rest.slice(taken.length);
-      }
-      last = { cursor, synced, outage: error && { code: error.code, message: error.message } };
-      yield { cursor, synced, outage: last.outage, entries: watchedToWire(rest) };
+    for await (const batch of watch) {
+      responses.begin(batch);
+      while (responses.hasNext) yield responses.takeNext();
     }
     throwIfEnded(signal);
   }
   async function* timedBatches() {
     const began = clock.now();
-    for await (const batch of withHeartbeats(clock, batches(), () => last, TIMED_HEARTBEAT_MS))
+    for await (const batch of withHeartbeats(clock, batches(), heartbeat, TIMED_HEARTBEAT_MS))
       yield { ...batch, elapsed: durationFromMs(Math.floor(clock.now() - began)) };
   }
   if (timed) return timedBatches();
-  return heartbeats ? withHeartbeats(clock, batches(), () => last) : batches();
+  return heartbeats ? withHeartbeats(clock, batches(), heartbeat) : batches();
 }
 
 /** Yields the list of members, and a new list after each change. A slow reader skips intermediate lists. */

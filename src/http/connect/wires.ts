@@ -4,6 +4,8 @@ import {
   type StreamToLeaderRequest,
   StreamToLeaderRequestSchema,
   StreamToLeaderResponseSchema,
+  SubscribeResponseSchema,
+  WatchFeedResponseSchema,
   WatchLogResponseSchema,
   WatchPrefixResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -17,6 +19,7 @@ import {
 } from "../../rpc/message-wire.ts";
 import { BATCH_METHODS } from "../batch/batch-methods.ts";
 import { readCalls, RESULTS_WRITER } from "../batch/batch-wires.ts";
+import { feedWriter, TOPIC_WRITER } from "../feed/feed-wires.ts";
 import { lastEncoded } from "./last-encoded.ts";
 
 // test/unit/http/wires.test.ts compares these functions with protobuf's own codec.
@@ -103,6 +106,8 @@ export const CLIENT_WIRES: MessageWires = {
     [SpillReadResponseSchema, spilled],
     [WatchLogResponseSchema, watchedVersion],
     [WatchPrefixResponseSchema, watchedBatch],
+    [SubscribeResponseSchema, TOPIC_WRITER],
+    [WatchFeedResponseSchema, feedWriter(watchedVersion, watchedBatch)],
     ...BATCH_METHODS.map(({ method }) => [method.output, RESULTS_WRITER] as const),
   ]),
   readers: new Map<DescMessage, MessageReader>([

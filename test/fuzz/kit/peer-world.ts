@@ -19,6 +19,8 @@ export class PeerWorld {
   readonly story: Story;
   readonly leader: SimulatedNode;
   readonly follower: SimulatedNode;
+  /** Ids of a feed at each node. */
+  readonly #feeds: string[];
 
   constructor(seed: number) {
     const sharding = { shards: SHARDS, placement: "rendezvous" } as const;
@@ -33,6 +35,8 @@ export class PeerWorld {
       this.story.outcome(core.semaphores.semaphore(SEMAPHORE, LIMIT).acquire({ owner }));
     }
     for (const { core } of this.story.cluster.nodes) core.holds.listen(HOLD);
+    const feed = { token: null, change() {}, countItems: () => ({ items: 0, sharedWatches: 0 }) };
+    this.#feeds = this.story.cluster.nodes.map(({ core }) => core.feeds.add(feed));
     const waiter = this.story.follower(1).core;
     const quietly = { timeoutMs: 600_000 };
     waiter.locks
@@ -71,6 +75,7 @@ export class PeerWorld {
       target: addresses,
       member: addresses,
       holder: addresses,
+      feed: this.#feeds,
       hold: [HOLD, "another"],
       shard: Array.from({ length: SHARDS + 1 }, (_, shard) => shard),
       told: ["", "contender"],

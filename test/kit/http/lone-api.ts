@@ -2,6 +2,7 @@ import type { ClientLimits } from "../../../src/http/access/client-address.ts";
 import { type ClientApi, createClientApi } from "../../../src/http/api/client-api.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
 import { BatchSizes } from "../../../src/node/batch-sizes.ts";
+import { FeedDirectory } from "../../../src/node/feed-directory.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
 import type { ClientParts } from "../../../src/node/core.ts";
 import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
@@ -9,6 +10,7 @@ import { HoldDirectory } from "../../../src/claim-admin/older-hold-directory.ts"
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Peers } from "../../../src/rpc/port.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
+import { webRandom } from "../../../src/runtime/web.ts";
 
 /** The holds of a node that knows no other node. */
 export function loneHolds(clock: Clock): HoldDirectory {
@@ -20,6 +22,12 @@ export function loneParts(clock: Clock): ClientParts {
   return {
     attachServer: null,
     batchSizes: new BatchSizes(),
+    feeds: new FeedDirectory({
+      self: "lone:1",
+      peers: {} as Peers,
+      random: webRandom(),
+      others: () => [],
+    }),
     holds: loneHolds(clock),
     waits: new ClientWaits({} as Peers, () => []),
     claims: missingPart("a list of locks"),
@@ -31,6 +39,7 @@ export function loneParts(clock: Clock): ClientParts {
     owners: missingPart("an owner of keys"),
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
+    topics: missingPart("a topic"),
     processReporter: { report: async () => undefined },
     reporter: { report: async () => ({}) },
   };

@@ -5,6 +5,8 @@ import {
   SpillReadResponseSchema,
   StreamToLeaderRequestSchema,
   StreamToLeaderResponseSchema,
+  SubscribeResponseSchema,
+  WatchFeedResponseSchema,
   WatchLogResponseSchema,
   WatchPrefixResponseSchema,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
@@ -72,6 +74,49 @@ test("messages of watches are encoded like protobuf, whichever message came befo
       check(WatchLogResponseSchema, { entry: shared[0] }, { entry: own[0] });
     }),
     { numRuns: 2_000 },
+  );
+});
+
+test("responses of feeds and subscriptions are encoded like protobuf", () => {
+  const entry = entryToWire({
+    key: "k",
+    id: "-",
+    value: "v",
+    leader: "",
+    timestamp: 1,
+    version: "",
+  });
+  const topic = fc.record({ gap: fc.boolean(), data: fc.array(data) }, { requiredKeys: [] });
+  const event = fc.oneof(
+    topic.map((value) => ({ case: "topic", value })),
+    fc.constantFrom<object | undefined>(
+      undefined,
+      { case: "feed", value: "id" },
+      { case: "opened", value: {} },
+      { case: "log", value: {} },
+      { case: "log", value: { entry } },
+      { case: "prefix", value: { entries: [entry], cursor: "1" } },
+      { case: "prefix", value: { cursor: "1", elapsed: { seconds: 1n } } },
+      { case: "failure", value: { message: "gone", detail: { code: "expired" } } },
+    ),
+  );
+  const id = fc.oneof(fc.nat(200), fc.constantFrom(16_383, 16_384, 2 ** 31, 2 ** 32 - 1));
+  const check = (schema: DescMessage, message: object) => {
+    const expected = toBinary(schema, create(schema, message as never));
+    expect(Buffer.compare(written(schema, message), expected)).toBe(0);
+  };
+  check(WatchFeedResponseSchema, { ids: [1], event: { case: "topic", value: { data: LONG } } });
+  fc.assert(
+    fc.property(
+      fc.array(id, { maxLength: 200, size: "max" }),
+      event,
+      topic,
+      (ids, event, topic) => {
+        check(WatchFeedResponseSchema, { ids, event });
+        check(SubscribeResponseSchema, topic);
+      },
+    ),
+    { numRuns: 500 },
   );
 });
 

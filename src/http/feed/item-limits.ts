@@ -1,0 +1,53 @@
+import { HedgerowError } from "../../errors.ts";
+import { DEFAULT_LIMITS } from "../../node/config.ts";
+
+/**
+ * Items that a client may have for each stream of `maxStreams`. Operators have set that limit to restrict or to permit watches, so
+ * it still does both. By default a client gets 65,536 items, over three times the 20,000 browsers of a large service.
+ */
+export const ITEMS_PER_STREAM = 16;
+/** Clients at their limit that fill a node. So one client cannot keep out the others. */
+export const FULL_CLIENTS_PER_NODE = 4;
+
+const SETTING = "maxStreams (--max-streams)";
+
+/** Limits the items of all feeds, for each client and for the node. */
+export class ItemLimits {
+  readonly #maxOfClient: number;
+  readonly #maxOfNode: number;
+  readonly #clientError: HedgerowError;
+  readonly #nodeError: HedgerowError;
+  readonly #ofClients = new Map<string, number>();
+  #ofNode = 0;
+
+  constructor(maxStreams: number) {
+    this.#maxOfClient = ITEMS_PER_STREAM * maxStreams;
+    // A low limit for each client says nothing about the number of clients.
+    const streams = Math.max(maxStreams, DEFAULT_LIMITS.maxStreams);
+    this.#maxOfNode = FULL_CLIENTS_PER_NODE * ITEMS_PER_STREAM * streams;
+    this.#clientError = limitError(this.#maxOfClient, "this client", "end one");
+    this.#nodeError = limitError(this.#maxOfNode, "this node's clients", "use another node");
+  }
+
+  /** Counts an item until `leave`. Returns the error with which the item is refused instead, or null. */
+  enter(client: string): HedgerowError | null {
+    const count = this.#ofClients.get(client) ?? 0;
+    if (count >= this.#maxOfClient) return this.#clientError;
+    if (this.#ofNode >= this.#maxOfNode) return this.#nodeError;
+    this.#ofClients.set(client, count + 1);
+    this.#ofNode++;
+    return null;
+  }
+
+  leave(client: string, items: number): void {
+    const left = (this.#ofClients.get(client) ?? 0) - items;
+    if (left > 0) this.#ofClients.set(client, left);
+    else this.#ofClients.delete(client);
+    this.#ofNode -= items;
+  }
+}
+
+function limitError(items: number, whose: string, fix: string): HedgerowError {
+  const problem = `${items} watches, mirrors and subscriptions of ${whose} are open already`;
+  return new HedgerowError("overloaded", `${problem}: ${fix}, or raise ${SETTING}`);
+}

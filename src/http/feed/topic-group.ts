@@ -1,0 +1,135 @@
+import type { TopicDelivery } from "../../topics/subscribers.ts";
+import type { Topics } from "../../topics/topics.ts";
+import type { ItemGroup } from "./item-group.ts";
+import type { FeedResponse, ResponseQueue } from "./response-queue.ts";
+
+/** Maximum bytes of topics' messages that wait in one stream. Twice a ring, which a member may deliver at once after a stall. */
+export const MAX_UNSENT_TOPIC_BYTES = 8 * 1024 * 1024;
+/** Bytes up to which deliveries share a response, as the protocol says. */
+const MAX_RESPONSE_BYTES = 1024 * 1024;
+/** Bytes that each message counts beside its data, for its object. */
+const OVERHEAD_BYTES = 64;
+
+/** The state that the subscriptions of one stream share. */
+export interface TopicStream {
+  readonly topics: Pick<Topics, "subscribe" | "stats">;
+  readonly queue: ResponseQueue;
+  /** Bytes of the messages that wait for the client. */
+  unsentBytes: number;
+}
+
+interface Unsent {
+  readonly gap: boolean;
+  readonly data: Uint8Array[];
+  bytes: number;
+}
+
+/** The items of a stream that subscribe to one topic. They share one subscription, and each response. */
+export class TopicGroup implements ItemGroup {
+  readonly ids = new Set<number>();
+  /** The items whose confirmation has not been sent. */
+  readonly #unconfirmed = new Set<number>();
+  #unsent: Unsent[] = [];
+  #state: "subscribing" | "subscribed" | "closed" = "subscribing";
+  #unsubscribe: (() => void) | null = null;
+
+  constructor(
+    readonly topic: string,
+    private readonly stream: TopicStream,
+  ) {}
+
+  add(id: number): void {
+    this.ids.add(id);
+    this.#unconfirmed.add(id);
+    if (this.#state === "subscribed") this.stream.queue.add(this);
+  }
+
+  /** Called when the client has removed the item. */
+  dropConfirmation(id: number): void {
+    this.#unconfirmed.delete(id);
+    if (!this.#hasResponse) this.stream.queue.delete(this);
+  }
+
+  start(): void {
+    this.#unsubscribe = this.stream.topics.subscribe(this.topic, (each) => this.#receive(each));
+  }
+
+  /** Takes no more messages, but sends those that wait. */
+  drain(): void {
+    this.#state = "closed";
+  }
+
+  close(): void {
+    this.#state = "closed";
+    this.#dropUnsent();
+    this.stream.queue.delete(this);
+  }
+
+  release(): void {
+    this.#unsubscribe?.();
+  }
+
+  takeResponse(): FeedResponse {
+    const response = this.#unconfirmed.size > 0 ? this.#takeConfirmation() : this.#takeMessages();
+    if (this.#hasResponse) this.stream.queue.add(this);
+    return response;
+  }
+
+  get #hasResponse(): boolean {
+    return this.#unconfirmed.size > 0 || this.#unsent.length > 0;
+  }
+
+  #takeConfirmation(): FeedResponse {
+    const ids = [...this.#unconfirmed];
+    this.#unconfirmed.clear();
+    return { ids, event: { case: "topic", value: {} } };
+  }
+
+  #takeMessages(): FeedResponse {
+    const { gap, data, bytes } = this.#unsent.shift() as Unsent;
+    this.stream.unsentBytes -= bytes;
+    return { ids: [...this.ids], event: { case: "topic", value: { gap, data } } };
+  }
+
+  #receive({ gap, data }: TopicDelivery): void {
+    if (this.#state === "closed") return;
+    this.#state = "subscribed";
+    const { stream } = this;
+    let bytes = 0;
+    for (const { length } of data) bytes += length + OVERHEAD_BYTES;
+    if (bytes > 0 && stream.unsentBytes + bytes > MAX_UNSENT_TOPIC_BYTES) {
+      // The topic's older messages go too. That frees memory for other topics, and the client catches up sooner.
+      if (this.#unsent.at(-1)?.data.length !== 0) stream.topics.stats.gaps.slow_subscriber++;
+      this.#dropUnsent();
+      this.#append(true, [], 0);
+    } else if (gap || bytes > 0) {
+      this.#append(gap, stream.queue.isAwaited ? data : data.map(withOwnMemory), bytes);
+    }
+    if (this.#hasResponse) stream.queue.add(this);
+  }
+
+  /** Adds to the last response if possible. A gap cannot follow messages within a response. */
+  #append(gap: boolean, data: readonly Uint8Array[], bytes: number): void {
+    const last = this.#unsent.at(-1);
+    const fits =
+      last !== undefined &&
+      (last.data.length === 0 || (!gap && last.bytes + bytes <= MAX_RESPONSE_BYTES));
+    if (fits) {
+      for (const message of data) last.data.push(message);
+      last.bytes += bytes;
+    } else {
+      this.#unsent.push({ gap, data: [...data], bytes });
+    }
+    this.stream.unsentBytes += bytes;
+  }
+
+  #dropUnsent(): void {
+    for (const { bytes } of this.#unsent) this.stream.unsentBytes -= bytes;
+    this.#unsent = [];
+  }
+}
+
+/** A message may be a small view of a large request, which would stay in memory without being counted. */
+function withOwnMemory(message: Uint8Array): Uint8Array {
+  return message.buffer.byteLength > 2 * message.length ? new Uint8Array(message) : message;
+}

@@ -50,8 +50,8 @@ type ruleCall struct {
 	IfVersions                          map[string]string
 	Fence                               *ruleFence
 	NoAppend, Background, OnSend        bool
-	Callbacks                           bool
-	Failures                            int
+	Callbacks, Sleeps                   bool
+	Failures, Bytes                     int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 }
 
@@ -108,6 +108,7 @@ type ruleSession struct {
 	// Has an item while there are events.
 	hasEvents chan struct{}
 	mirror    atomic.Pointer[hedgerow.Mirror]
+	logLines  lineCounter
 
 	mu        sync.Mutex
 	client    *hedgerow.Client
@@ -115,16 +116,26 @@ type ruleSession struct {
 	releases  map[string]func()
 	responses []chan responsePart
 	events    []ruleEvent
+	// Each is closed when the consumers of its key, prefix or topic wake.
+	wakings map[string]chan struct{}
+}
+
+type lineCounter struct{ atomic.Int64 }
+
+func (c *lineCounter) Write(line []byte) (int, error) {
+	c.Add(1)
+	return len(line), nil
 }
 
 func beginRuleSession(ctx context.Context, begin ruleCommand) *ruleSession {
 	s := &ruleSession{
 		began: time.Now(), cancels: map[int]context.CancelFunc{}, releases: map[string]func(){}, hasEvents: make(chan struct{}, 1),
+		wakings: map[string]chan struct{}{},
 	}
 	s.ctx, s.end = context.WithCancel(ctx)
 	s.config = hedgerow.Config{
 		Addresses: begin.Addresses, Timeout: begin.TimeoutMs.duration(), DisableSharedRequests: !begin.ShareRequests,
-		Logger: slog.New(slog.DiscardHandler),
+		Logger: slog.New(slog.NewTextHandler(&s.logLines, nil)),
 	}
 	s.client = must(hedgerow.Connect(s.config))
 	s.client.ReplaceTransport(s)
@@ -138,7 +149,7 @@ func (s *ruleSession) run(command ruleCommand) {
 		s.cancels[command.Number] = cancel
 		go func() {
 			var failure *hedgerow.Error
-			if value, err := s.call(ctx, command.Call); err == nil {
+			if value, err := s.call(ctx, command.Number, command.Call); err == nil {
 				s.emit(ruleEvent{"event": "return", "number": command.Number, "value": value})
 			} else if errors.As(err, &failure) {
 				s.emit(ruleEvent{"event": "failure", "number": command.Number, "code": failure.Code, "message": failure.Message})
@@ -190,7 +201,7 @@ func (s *ruleSession) emit(event ruleEvent) {
 
 func (s *ruleSession) notice(text string) { s.emit(ruleEvent{"event": "notice", "text": text}) }
 
-func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
+func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, error) {
 	if c.TimeoutMs > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.TimeoutMs.duration())
@@ -204,6 +215,15 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 	}
 	permit := func(held hedgerow.Permit, err error) (any, error) { return held.Owner, s.hold(c.Name, held, err) }
 	lease := hedgerow.Lease(cmp.Or(c.LeaseMs, 10_000).duration())
+	take := func(text string) {
+		s.emit(ruleEvent{"event": "element", "number": number, "text": text})
+		if c.Sleeps {
+			select {
+			case <-s.waking(c.Key):
+			case <-ctx.Done():
+			}
+		}
+	}
 	switch c.Call {
 	case "get":
 		entry, found, err := client.Get(ctx, c.Key)
@@ -224,6 +244,25 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 		mirror, err := client.Mirror(ctx, c.Key, s.mirrorOptions(c)...)
 		s.mirror.Store(mirror)
 		return nil, err
+	case "watch":
+		return nil, consumeAll(ctx, client.WatchFrom(ctx, c.Key, ""), func(entry hedgerow.Entry) { take(entry.ID) })
+	case "watchPrefix":
+		return nil, consumeAll(ctx, client.WatchPrefix(ctx, c.Key, ""), func(batch hedgerow.Batch) { take(batch.Cursor) })
+	case "subscribe":
+		subscription, err := client.Subscribe(ctx, c.Key)
+		if err != nil {
+			return nil, err
+		}
+		defer subscription.Close()
+		take("subscribed")
+		return nil, consumeAll(ctx, subscription.Messages(), func(message hedgerow.TopicMessage) { take(textOfMessage(message)) })
+	case "wake":
+		close(s.waking(c.Key))
+	case "publish":
+		data := []byte(cmp.Or(c.Value, "v"))
+		return nil, client.Publish(ctx, c.Key, append(data, bytes.Repeat([]byte(" "), max(0, c.Bytes-len(data)))...))
+	case "logLines":
+		return s.logLines.Load(), nil
 	case "closeMirror":
 		return nil, s.mirror.Load().Close()
 	case "mirroredKeys":
@@ -296,6 +335,36 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 		log.Fatalf("there is no call %s", c.Call)
 	}
 	return nil, nil
+}
+
+func (s *ruleSession) waking(key string) chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.wakings[key] == nil {
+		s.wakings[key] = make(chan struct{})
+	}
+	return s.wakings[key]
+}
+
+func consumeAll[Element any](ctx context.Context, elements iter.Seq2[Element, error], take func(Element)) error {
+	for element, err := range elements {
+		if err != nil {
+			return err
+		}
+		take(element)
+	}
+	if ctx.Err() != nil {
+		return &hedgerow.Error{Code: hedgerow.ErrCanceled}
+	}
+	return nil
+}
+
+func textOfMessage(message hedgerow.TopicMessage) string {
+	text := strings.TrimRight(string(message.Data), " ")
+	if message.Gap {
+		return "gap" + text
+	}
+	return text
 }
 
 func (s *ruleSession) writeOptions(c ruleCall) (options []hedgerow.WriteOption) {

@@ -24,12 +24,18 @@ export type Step = ProgramStep | NodeStep | Expectation | { readonly passMs: num
 export type ProgramStep =
   (Call & { readonly as?: string; readonly returns?: Pattern }) | { readonly cancel: string };
 
+/** The next request of this kind. `as` names it for `respondTo` and `aborts`. */
+export type RequestStep = RequestPattern &
+  Timing & { readonly request: Method; readonly as?: string } & Responding;
+
 export type NodeStep =
-  /** The next request of this kind. `as` names it for `respondTo` and `aborts`. */
-  | (RequestPattern & Timing & { readonly request: Method; readonly as?: string } & Responding)
+  | RequestStep
+  /** Requests that follow random pauses. */
+  | { readonly inAnyOrder: readonly RequestStep[] }
   /** From now on, each request of this kind that no `request` step takes. The newest such step goes first. */
   | (RequestPattern & { readonly whenever: Method } & Responding)
-  | ({ readonly respondTo: string } & Responding);
+  /** Several items of a feed share one response. */
+  | ({ readonly respondTo: string | readonly string[] } & Responding);
 
 /** `of` names the call. Default: the last one that began. */
 export type Expectation = Timing &
@@ -40,7 +46,10 @@ export type Expectation = Timing &
         readonly of?: string;
         readonly saying?: string;
       }
+    /** The next element of a watch or subscription. */
+    | { readonly yields: string; readonly of?: string }
     | { readonly notices: string }
+    /** An item of a feed counts as aborted once it has ended, or the client has closed the feed. */
     | { readonly aborts: string }
   );
 
@@ -55,6 +64,8 @@ interface Responding {
 
 export interface RequestPattern {
   readonly to?: "a" | "b" | "c";
+  /** `WatchLog`, `WatchPrefix` and `Subscribe` must be items of a feed, unless the step wants a single stream. */
+  readonly singly?: true;
   /** Fields of the request, as in protobuf's JSON. Each of a batch's `calls` has `method` and its request's fields. */
   readonly with?: Fields;
 }
@@ -80,6 +91,8 @@ export interface Fields {
 /** A node's error, with the fields of `ErrorDetail`. */
 export interface NodeError {
   readonly error: ErrorCode;
+  /** Default: "the node says CODE". */
+  readonly saying?: string;
   readonly key?: string;
   readonly current?: string;
   readonly retryDelayMs?: number;
@@ -99,6 +112,12 @@ export type Response =
   | "nothing"
   | "connection refused"
   | "connection breaks"
+  /** The headers of a stream, or `opened` for an item. */
+  | "opened"
+  /** The default for `WatchFeed` and `ChangeFeed`. The node makes the changes, and each new item is a request. */
+  | "served"
+  /** Only for a `WatchFeed` that was served. */
+  | "heartbeat"
   | NodeError
   | (Success & { readonly next?: Ending })
   /** One result for each call of a batch. */
@@ -146,6 +165,28 @@ export type Call = { readonly timeoutMs?: number } &
         readonly background?: true;
         readonly callbacks?: true;
       }
+    /**
+     * Loops until the call is canceled. A watch of the key starts at its oldest version, and yields each version's id.
+     * A watch of the prefix `key` yields each batch's cursor. A subscription of the topic `key` yields "subscribed", and
+     * then "gap", or the text of a message without trailing spaces. With `sleeps` the consumer sleeps after its first
+     * element, until `wake`.
+     */
+    | {
+        readonly call: "watch" | "watchPrefix" | "subscribe";
+        readonly key: string;
+        readonly sleeps?: true;
+      }
+    | { readonly call: "wake"; readonly key: string }
+    /** Publishes `value` on the topic `key`. Spaces pad the message to `bytes`. */
+    | {
+        readonly call: "publish";
+        readonly key: string;
+        /** Default "v". */
+        readonly value?: string;
+        readonly bytes?: number;
+      }
+    /** Returns the number of lines that the client has logged above the level debug. */
+    | { readonly call: "logLines" }
     | { readonly call: "closeMirror" }
     /** Returns the mirror's keys, sorted and separated by spaces. */
     | { readonly call: "mirroredKeys" }

@@ -7,13 +7,15 @@ import type {
   NodeStep,
   Range,
   RequestPattern,
+  RequestStep,
   Response,
   Step,
 } from "./case.ts";
-import { STATUS } from "./cases/responses.ts";
-import type { Command, RunnerEvent, RunnerProcess } from "./runner-process.ts";
+import { DONE, STATUS } from "./cases/responses.ts";
+import { Feeds, ITEM_METHODS, type Item, type SentRequest } from "./feeds.ts";
+import type { Command, ResponsePart, RunnerEvent, RunnerProcess } from "./runner-process.ts";
 import { isInRange, Variables } from "./variables.ts";
-import { type DecodedRequest, decodeRequest, encodeResponse, methodNamed, urlOf } from "./wire.ts";
+import { decodeRequest, encodeResponse, methodNamed, urlOf } from "./wire.ts";
 
 /** Simulated milliseconds for which a step waits for its event. */
 const GIVE_UP_MS = 120_000;
@@ -21,17 +23,20 @@ const GIVE_UP_MS = 120_000;
 /** The further fields of each kind of step. The runners check those of a call. */
 const FIELDS: Readonly<Record<string, readonly string[]>> = {
   cancel: [],
-  request: ["to", "with", "afterMs", "as", "respond"],
-  whenever: ["to", "with", "respond"],
+  inAnyOrder: [],
+  request: ["to", "singly", "with", "afterMs", "as", "respond"],
+  whenever: ["to", "singly", "with", "respond"],
   respondTo: ["respond"],
   returns: ["of", "afterMs"],
   fails: ["of", "saying", "afterMs"],
+  yields: ["of", "afterMs"],
   notices: ["afterMs"],
   aborts: ["afterMs"],
   passMs: [],
 };
 
-type Request = Extract<RunnerEvent, { event: "request" }> & DecodedRequest;
+/** An item has the number of its feed's request. */
+type Request = SentRequest & { readonly event: "request"; readonly item?: Item };
 type ClientEvent = Exclude<RunnerEvent, { event: "request" | "abort" }> | Request;
 type DefaultResponse = Extract<NodeStep, { whenever: Method }>;
 
@@ -43,11 +48,18 @@ export function play(runner: RunnerProcess, played: Case): Promise<void> {
 class Referee {
   readonly #variables = new Variables();
   /** Newest first. */
-  readonly #rules: DefaultResponse[] = [{ whenever: "Status", respond: STATUS }];
+  readonly #rules: DefaultResponse[] = [
+    { whenever: "Status", respond: STATUS },
+    { whenever: "WatchFeed", respond: "served" },
+    { whenever: "ChangeFeed", respond: "served" },
+  ];
   /** The name of each call, by its number. */
   readonly #calls: string[] = [];
   readonly #namedRequests = new Map<string, Request>();
   readonly #aborted = new Set<number>();
+  /** Requests whose response has ended. */
+  readonly #ended = new Set<number>();
+  readonly #feeds = new Feeds((number) => this.#isOver(number));
   /** Events that no step has taken yet. All are of the present moment. */
   readonly #events: ClientEvent[] = [];
   readonly #history: string[] = [];
@@ -87,16 +99,35 @@ class Referee {
       const isWanted = (event: ClientEvent) => this.#isRequest(event, step.request, step);
       const request = (await this.#take(isWanted, step.afterMs)) as Request;
       if (step.as !== undefined) this.#namedRequests.set(step.as, request);
-      return this.#respond(request, step.respond);
+      return this.#respond([request], step.respond);
     }
-    if ("returns" in step || "fails" in step || "notices" in step || "aborts" in step)
+    if ("inAnyOrder" in step) return this.#playInAnyOrder(step.inAnyOrder);
+    if (
+      "returns" in step ||
+      "yields" in step ||
+      "fails" in step ||
+      "notices" in step ||
+      "aborts" in step
+    )
       return this.#expect(step);
     await this.#expectNothingElse();
     if ("whenever" in step) this.#rules.unshift(step);
     else if ("cancel" in step)
       await this.#run({ do: "cancel", number: this.#numberOf(step.cancel) });
     else if ("passMs" in step) await this.#pass(step.passMs);
-    else await this.#respond(this.#openRequest(step.respondTo), step.respond);
+    else {
+      const requests = [step.respondTo].flat().map((name) => this.#openRequest(name));
+      await this.#respond(requests, step.respond);
+    }
+  }
+
+  async #playInAnyOrder(steps: readonly RequestStep[]): Promise<void> {
+    const hasCome = (step: RequestStep) =>
+      this.#events.some((event) => this.#isRequest(event, step.request, step));
+    for (const rest = [...steps]; rest.length > 0;) {
+      await this.#waitUntil(() => rest.some(hasCome));
+      await this.#playStep(rest.splice(rest.findIndex(hasCome), 1)[0] as RequestStep);
+    }
   }
 
   async #startCall(call: Call, as: string | undefined): Promise<void> {
@@ -108,8 +139,15 @@ class Referee {
 
   async #expect(step: Expectation): Promise<void> {
     if ("aborts" in step) {
-      const { number } = this.#namedRequest(step.aborts);
-      return this.#waitUntil(() => this.#aborted.has(number), step.afterMs);
+      const request = this.#namedRequest(step.aborts);
+      return this.#waitUntil(() => this.#isAborted(request), step.afterMs);
+    }
+    if ("yields" in step) {
+      const number = this.#numberOf(step.of);
+      const isNext = (event: ClientEvent) => event.event === "element" && event.number === number;
+      const { text } = (await this.#take(isNext, step.afterMs)) as { text: string };
+      if (text !== step.yields) throw new Error(`the next element is "${text}"`);
+      return;
     }
     await this.#take((event) => {
       if ("notices" in step) return event.event === "notice" && event.text === step.notices;
@@ -167,40 +205,73 @@ class Referee {
       const rule = this.#rules.find((each) => this.#isRequest(event, each.whenever, each));
       if (rule === undefined) continue;
       this.#events.splice(index, 1);
-      return this.#respond(event as Request, rule.respond);
+      return this.#respond([event as Request], rule.respond);
     }
     throw new Error(`unexpected: ${this.#events.map((event) => this.#describe(event)).join("; ")}`);
   }
 
   #isRequest(event: ClientEvent, method: Method, pattern: RequestPattern): boolean {
     if (event.event !== "request" || event.method.name !== method) return false;
-    const { to = event.address, with: fields = {} } = pattern;
+    const { to = event.address, with: fields = {}, singly = false } = pattern;
+    const mustBeItem = !singly && Object.values<Method>(ITEM_METHODS).includes(method);
+    if (mustBeItem !== (event.item !== undefined)) return false;
     return to === event.address && this.#variables.match(fields, event.fields);
   }
 
-  async #respond(request: Request, response: Response): Promise<void> {
-    if (response === "nothing") return;
-    const { number } = request;
-    const part = await encodeResponse(request, this.#variables.fill(response));
-    this.#record(`the node responds to request ${number} with ${formatJson(response)}`);
-    await this.#run({ do: "respond", number, part });
+  /** Several requests are items of one feed. */
+  async #respond(requests: readonly Request[], given: Response): Promise<void> {
+    const [request] = requests as [Request];
+    const { number, item } = request;
+    const response = this.#variables.fill(given);
+    // The response to another item may have broken the feed.
+    if (response === "nothing" || (item && this.#isOver(number))) return;
+    this.#record(`the node responds to ${nameOf(request)} with ${formatJson(response)}`);
+    if (response === "served") return this.#serve(request);
+    const items = requests.flatMap((each) => each.item ?? []);
+    if (response === "heartbeat")
+      await this.#send(number, await this.#feeds.of(request).heartbeat());
+    else if (item) await this.#send(number, await item.feed.respond(items, response));
+    else await this.#send(number, await encodeResponse(request, response));
+  }
+
+  async #serve(request: Request): Promise<void> {
+    const feed = this.#feeds.of(request);
+    for (const item of feed.change(request.fields))
+      this.#addEvent({ ...item.request, event: "request", number: feed.number, item });
+    if (request.method.name === "ChangeFeed" && !this.#isOver(request.number))
+      await this.#send(request.number, await encodeResponse(request, DONE));
+  }
+
+  #send(number: number, part: ResponsePart): Promise<void> {
+    if (part.next !== "more") this.#ended.add(number);
+    return this.#run({ do: "respond", number, part });
   }
 
   async #run(command: Command): Promise<void> {
     const { nowMs, events } = await this.runner.run(command);
     this.#nowMs = nowMs;
-    for (const reported of events) {
-      if (reported.event === "abort") {
-        this.#aborted.add(reported.number);
-        continue;
-      }
-      const event =
-        reported.event === "request"
-          ? { ...reported, ...decodeRequest(reported.url, reported.body) }
-          : reported;
-      this.#events.push(event);
-      this.#record(this.#describe(event));
+    for (const each of events) if (each.event === "abort") this.#aborted.add(each.number);
+    if (command.do === "finish") return; // the runner has refused the last requests itself
+    for (const each of events) {
+      if (each.event === "request") {
+        const request = { ...each, ...decodeRequest(each.url, each.body) };
+        this.#addEvent(request);
+        this.#feeds.receive(request);
+      } else if (each.event !== "abort") this.#addEvent(each);
     }
+  }
+
+  #addEvent(event: ClientEvent): void {
+    this.#events.push(event);
+    this.#record(this.#describe(event));
+  }
+
+  #isOver(number: number): boolean {
+    return this.#aborted.has(number) || this.#ended.has(number);
+  }
+
+  #isAborted({ number, item }: Request): boolean {
+    return this.#aborted.has(number) || item?.state === "ended";
   }
 
   /** The newest call with this name, or the newest of all. */
@@ -219,15 +290,16 @@ class Referee {
   /** A response to an aborted request would test nothing. */
   #openRequest(name: string): Request {
     const request = this.#namedRequest(name);
-    if (this.#aborted.has(request.number)) throw new Error("the client has aborted the request");
+    if (this.#isAborted(request)) throw new Error("the client has aborted the request");
     return request;
   }
 
   #describe(event: ClientEvent): string {
     if (event.event === "notice") return `the program notices "${event.text}"`;
     if (event.event === "request")
-      return `request ${event.number} to ${event.address}: ${event.method.name} ${formatJson(event.fields)}`;
+      return `${nameOf(event)} to ${event.address}: ${event.method.name} ${formatJson(event.fields)}`;
     const call = `the call "${this.#calls[event.number]}"`;
+    if (event.event === "element") return `${call} yields "${event.text}"`;
     return event.event === "return"
       ? `${call} returns ${formatJson(event.value)}`
       : `${call} fails with ${event.code}: ${event.message}`;
@@ -236,6 +308,10 @@ class Referee {
   #record(line: string): void {
     this.#history.push(`${this.#nowMs.toFixed(0).padStart(7)} ms  ${line}`);
   }
+}
+
+function nameOf({ number, item }: Request): string {
+  return item ? `item ${item.id} of request ${number}` : `request ${number}`;
 }
 
 /** Throws for an unknown step or field. A misspelled field of a request would always match null. */

@@ -42,6 +42,7 @@ export type RunnerEvent =
       readonly code: string;
       readonly message: string;
     }
+  | { readonly event: "element"; readonly number: number; readonly text: string }
   | { readonly event: "notice"; readonly text: string };
 
 /** A runner reports when its client can do nothing more without a response, a call or the clock. */

@@ -3,18 +3,24 @@ import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
 import { BROADCASTS } from "./cases/broadcasts.ts";
+import { FEEDS } from "./cases/feeds.ts";
 import { FENCES } from "./cases/fences.ts";
 import { HANDLERS } from "./cases/handlers.ts";
+import { singly } from "./cases/items.ts";
 import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
 import { MIRRORS } from "./cases/mirrors.ts";
 import { OBSERVERS } from "./cases/observers.ts";
 import { PAGES } from "./cases/pages.ts";
 import { PERMIT_OWNERS } from "./cases/permit-owners.ts";
+import { PUBLISHING } from "./cases/publishing.ts";
 import { RETRIES } from "./cases/retries.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
+import { SLOW_CONSUMERS } from "./cases/slow-consumers.ts";
+import { SUBSCRIPTIONS } from "./cases/subscriptions.ts";
 import { TASKS } from "./cases/tasks.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
 import { UPDATES } from "./cases/updates.ts";
+import { WATCHES } from "./cases/watches.ts";
 import { play } from "./referee.ts";
 import { RunnerProcess } from "./runner-process.ts";
 
@@ -25,7 +31,15 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   fences: FENCES,
   pages: PAGES,
   updates: UPDATES,
+  watches: WATCHES,
+  "watches by single streams": WATCHES.map(singly),
   mirrors: MIRRORS,
+  "mirrors by single streams": MIRRORS.map(singly),
+  subscriptions: SUBSCRIPTIONS,
+  "subscriptions by single streams": SUBSCRIPTIONS.map(singly),
+  feeds: FEEDS,
+  "slow consumers": SLOW_CONSUMERS,
+  publishing: PUBLISHING,
   "shared requests": SHARED_REQUESTS,
   "locks and permits": LOCKS_AND_PERMITS,
   "owners of permits": PERMIT_OWNERS,
@@ -40,6 +54,26 @@ const CONTROLS: readonly (Case & { readonly problem: string })[] = [
     name: "a request that no step expects fails its case",
     steps: [{ call: "get", key: "k" }],
     problem: "unexpected: request 0 to a: Get",
+  },
+  {
+    name: "a single stream in the place of an item fails its case",
+    steps: [
+      { whenever: "WatchFeed", respond: { error: "not_supported" } },
+      [
+        { call: "watchPrefix", key: "k/" },
+        { request: "WatchPrefix", respond: "nothing" },
+      ],
+    ],
+    problem: "unexpected: request 1 to a: WatchPrefix",
+  },
+  {
+    name: "elements in another order fail their case",
+    steps: [
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", respond: { message: { data: [btoa("1")] }, next: "nothing" } },
+      [{ yields: "1" }, { yields: "subscribed" }],
+    ],
+    problem: 'the next element is "subscribed"',
   },
   {
     name: "a field that the runner does not know fails its case",

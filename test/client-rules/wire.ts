@@ -6,6 +6,7 @@ import {
   fromBinary,
   fromJson,
   type JsonObject,
+  type Message,
   toBinary,
   toJson,
 } from "@bufbuild/protobuf";
@@ -27,6 +28,8 @@ export interface DecodedRequest {
   readonly fields: JsonObject;
   /** The methods of a batch's calls. */
   readonly batched: readonly DescMethod[];
+  /** Size of the encoded request. */
+  readonly bytes: number;
 }
 
 const STREAM_TYPE = "application/connect+proto";
@@ -39,8 +42,9 @@ export function decodeRequest(url: string, body: string): DecodedRequest {
   const address = hostname.replace(".invalid", "");
   const method = methodNamed(pathname.replace(`/${HedgerowService.typeName}/`, ""));
   const bytes = Buffer.from(body, "base64").subarray(isStream(method) ? HEADER_BYTES : 0);
+  const sent = { address, method, bytes: bytes.length };
   if (!method.name.startsWith("Batch"))
-    return { address, method, fields: jsonOf(method.input, bytes), batched: [] };
+    return { ...sent, fields: jsonOf(method.input, bytes), batched: [] };
   // The three batch methods have the same messages.
   const { calls } = fromBinary(BatchReadsRequestSchema, bytes);
   const decoded = calls.map(({ method, request }) => ({
@@ -48,13 +52,14 @@ export function decodeRequest(url: string, body: string): DecodedRequest {
     ...jsonOf(methodNamed(method).input, request),
   }));
   const batched = calls.map((call) => methodNamed(call.method));
-  return { address, method, fields: { calls: decoded }, batched };
+  return { ...sent, fields: { calls: decoded }, batched };
 }
 
 export async function encodeResponse(
   { method, batched }: DecodedRequest,
-  response: Exclude<Response, "nothing">,
+  response: Exclude<Response, "nothing" | "served" | "heartbeat">,
 ): Promise<ResponsePart> {
+  if (response === "opened") return streamOf([], "nothing");
   if (response === "connection refused") return { next: "refuse" };
   if (response === "connection breaks") return { next: "break" };
   if ("proxyStatus" in response) {
@@ -68,14 +73,18 @@ export async function encodeResponse(
   const message =
     "results" in response ? resultsOf(batched, response.results) : bytesOf(method, response);
   const { next = "end" } = response;
-  if (isStream(method)) return streamOf(message, next);
+  const hasNoResult = "results" in response && message.length === 0;
+  if (isStream(method)) return streamOf(hasNoResult ? [] : [message], next);
   if (next === "end") return partOf(200, "application/proto", [message]);
   if (next !== "connection breaks") throw new Error(`a response to ${method.name} has no stream`);
   return partOf(200, "application/proto", [message.subarray(0, 1)], "break");
 }
 
-async function streamOf(message: Uint8Array, next: Ending): Promise<ResponsePart> {
-  const chunks = message.length === 0 ? [] : [envelope(message)];
+export async function streamOf(
+  messages: readonly Uint8Array[],
+  next: Ending,
+): Promise<ResponsePart> {
+  const chunks = messages.map((message) => envelope(message));
   if (next === "nothing") return partOf(200, STREAM_TYPE, chunks, "more");
   if (next === "connection breaks") return partOf(200, STREAM_TYPE, chunks, "break");
   const end =
@@ -99,11 +108,13 @@ function resultsOf(methods: readonly DescMethod[], given: readonly BatchResult[]
 function outcomeOf(method: DescMethod, result: Exclude<BatchResult, "nothing">) {
   if (result === "send alone") return { case: "sendAlone", value: true } as const;
   if ("message" in result) return { case: "response", value: bytesOf(method, result) } as const;
-  const error = errorOf(result);
-  return {
-    case: "error",
-    value: { message: error.message, detail: errorDetailOf(error) },
-  } as const;
+  return { case: "error", value: failureOf(result) } as const;
+}
+
+/** The error of a batch's call, or of a feed's item. */
+export function failureOf(given: NodeError) {
+  const error = errorOf(given);
+  return { message: error.message, detail: errorDetailOf(error) };
 }
 
 async function refusalOf(error: NodeError, ofStream: boolean): Promise<ResponsePart> {
@@ -112,8 +123,8 @@ async function refusalOf(error: NodeError, ofStream: boolean): Promise<ResponseP
   return partOf(refusal.status, refusal.headers.get("content-type") ?? "", [await refusal.bytes()]);
 }
 
-function errorOf({ error, ...detail }: NodeError): HedgerowError {
-  return new HedgerowError(error, `the node says ${error}`, detail);
+function errorOf({ error, saying, ...detail }: NodeError): HedgerowError {
+  return new HedgerowError(error, saying ?? `the node says ${error}`, detail);
 }
 
 function partOf(
@@ -130,8 +141,12 @@ function endOfStream(json: JsonObject): Uint8Array {
   return envelope(Buffer.from(JSON.stringify(json)), END_OF_STREAM_FLAG);
 }
 
-function bytesOf({ output }: DescMethod, { message }: Success): Uint8Array {
-  return toBinary(output, fromJson(output, message as JsonObject));
+function bytesOf(method: DescMethod, response: Success): Uint8Array {
+  return toBinary(method.output, messageOf(method, response));
+}
+
+export function messageOf({ output }: DescMethod, { message }: Success): Message {
+  return fromJson(output, message as JsonObject);
 }
 
 function jsonOf(schema: DescMessage, bytes: Uint8Array): JsonObject {

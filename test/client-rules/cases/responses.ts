@@ -1,6 +1,6 @@
 // Responses and kinds of calls that the cases of several topics use.
 import type { ErrorCode } from "../../../src/errors.ts";
-import type { Call, Method, Pattern, Range, Success } from "../case.ts";
+import type { Call, Method, NodeError, Pattern, Range, Response, Success } from "../case.ts";
 
 /** The log's time in each response, unless a case gives another. */
 const timestamp = "2030-01-01T00:00:00Z";
@@ -36,6 +36,30 @@ export const NOTHING_DONE = [
 
 /** The errors after which the attempt may have taken effect. */
 export const MAYBE_DONE = ["timeout", "outcome_unknown", "stopped"] as const satisfies ErrorCode[];
+
+/** The responses with which a node or proxy refuses a batch or a feed. */
+export const REFUSALS: readonly Response[] = [
+  ...[302, 400, 401, 403, 404, 405, 413, 415, 421, 501].map((proxyStatus) => ({ proxyStatus })),
+  ...(["not_supported", "not_found", "forbidden", "too_large", "invalid_argument"] as const).map(
+    (error) => ({ error }),
+  ),
+  ...["unimplemented", "permission_denied"].map((gatewayError) => ({ gatewayError })),
+];
+
+/** The errors with which older releases refuse a method that they lack. */
+export function unknownMethodErrors(
+  method: Method,
+): Readonly<Record<"later" | "oldest" | "readOnly", NodeError>> {
+  const path = `/hedgerow.v1.HedgerowService/${method}`;
+  return {
+    later: { error: "not_supported", saying: `nothing is served at ${path}` },
+    oldest: { error: "not_found", saying: `nothing is served at ${path}` },
+    readOnly: {
+      error: "forbidden",
+      saying: `${path} needs a token with write access: use one that the node lists as rw`,
+    },
+  };
+}
 
 export interface CallKind {
   readonly what: string;
@@ -99,6 +123,13 @@ export const REPEATABLE: readonly CallKind[] = [
 /** The calls that could take effect twice. */
 export const AT_MOST_ONCE: readonly CallKind[] = [
   SEND,
+  {
+    what: "a message on a topic",
+    call: { call: "publish", key: "t" },
+    request: "Publish",
+    success: DONE,
+    returns: null,
+  },
   {
     ...SEND,
     what: "a message to an owner",

@@ -2,7 +2,7 @@
 // after a step that waits.
 import type { Call, Case, Method, Response, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";
-import { DONE, found, WRITTEN } from "./responses.ts";
+import { DONE, found, REFUSALS, WRITTEN } from "./responses.ts";
 
 const get = (key: string): Call => ({ call: "get", key });
 const put = (key: string): Call => ({ call: "put", key });
@@ -256,14 +256,6 @@ const BREAKS: Readonly<Record<string, Response>> = {
   "gets a proxy's 499": { proxyStatus: 499 },
   "ends with a gateway's error": { gatewayError: "resource_exhausted" },
 };
-
-const REFUSALS: readonly Response[] = [
-  ...[302, 400, 401, 403, 404, 405, 413, 415, 421, 501].map((proxyStatus) => ({ proxyStatus })),
-  ...(["not_supported", "not_found", "forbidden", "too_large", "invalid_argument"] as const).map(
-    (error) => ({ error }),
-  ),
-  ...["unimplemented", "permission_denied"].map((gatewayError) => ({ gatewayError })),
-];
 
 /** Two calls that are never repeated go as their own methods, at once. */
 const SENT_SINGLY: Step[] = ["x", "y"].flatMap((key): Step[] => [

@@ -11,6 +11,7 @@ import random
 import sys
 import threading
 import traceback
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass, field
@@ -49,6 +50,15 @@ class Call:
     on_send: bool = False
     handler_puts: str = ""
     owner: str | None = None
+    sleeps: bool = False
+    bytes: int = 0
+
+
+class LineCounter(logging.Handler):
+    lines = 0
+
+    def emit(self, _: logging.LogRecord) -> None:
+        self.lines += 1
 
 
 MIRROR_CALLBACKS: Json = {
@@ -69,6 +79,10 @@ class Session:
         self._cancels: dict[int, Callable[[], object]] = {}
         self._blocks: dict[str, AsyncExitStack] = {}
         self._mirror: Any = None
+        self._wakings: dict[str, Any] = defaultdict(threading.Event if USES_THREADS else asyncio.Event)
+        """Each is set when the consumers of its key, prefix or topic wake."""
+        self._log = LineCounter()
+        logging.getLogger("hedgerow").handlers = [self._log]
 
     def start(self, number: int, call: Json) -> None:
         self._cancels[number] = spawn(self._report(number, Call(**snake_case(call))))
@@ -81,6 +95,8 @@ class Session:
             for name in list(self._blocks):
                 await self._release(name)
             await result_of(self._cluster.close())
+            for waking in self._wakings.values():
+                waking.set()
             closed.set()
 
         closed = threading.Event()
@@ -92,13 +108,13 @@ class Session:
 
     async def _report(self, number: int, call: Call) -> None:
         try:
-            events.append({"event": "return", "number": number, "value": await self._call(call)})
+            events.append({"event": "return", "number": number, "value": await self._call(number, call)})
         except hedgerow.HedgerowError as error:
             events.append({"event": "failure", "number": number, "code": error.code, "message": error.message})
         except (asyncio.CancelledError, KeyboardInterrupt):
             events.append({"event": "failure", "number": number, "code": "canceled", "message": ""})
 
-    async def _call(self, call: Call) -> object:
+    async def _call(self, number: int, call: Call) -> object:
         cluster, key, name = self._cluster, call.key, call.name
         timeout, ttl = (ms and ms / 1000 for ms in (call.timeout_ms, call.ttl_ms))
         fenced: Json = {"timeout": timeout, "fence": call.fence and SimpleNamespace(**call.fence)}
@@ -118,6 +134,18 @@ class Session:
                 callbacks = MIRROR_CALLBACKS if call.callbacks else {}
                 mirror = cluster.mirror(key, timeout=timeout, background=call.background, **callbacks)
                 self._mirror = await result_of(mirror)
+            case "watch":
+                await self._consume(number, call, cluster.watch(key, from_id=""), lambda entry: entry.id)
+            case "watchPrefix":
+                await self._consume(number, call, cluster.watch_prefix(key), lambda batch: batch.cursor)
+            case "subscribe":
+                await self._consume(number, call, cluster.subscribe(key), text_of_message)
+            case "wake":
+                self._wakings[key].set()
+            case "publish":
+                await result_of(cluster.publish(key, call.value.ljust(call.bytes), timeout=timeout))
+            case "logLines":
+                return self._log.lines
             case "closeMirror":
                 self._mirror.close()
             case "mirrorIsSynced":
@@ -184,6 +212,23 @@ class Session:
                 raise ValueError(f"there is no call {call.call}")
         return None
 
+    async def _consume(self, number: int, call: Call, manager: Any, text_of: Callable[[Any], str]) -> None:
+        async def take(text: str) -> None:
+            events.append({"event": "element", "number": number, "text": text})
+            if call.sleeps:
+                await result_of(self._wakings[call.key].wait())
+
+        async with AsyncExitStack() as block:
+            elements = await enter(block, manager)
+            if call.call == "subscribe":
+                await take("subscribed")
+            if USES_THREADS:
+                for element in elements:
+                    await take(text_of(element))
+            else:
+                async for element in elements:
+                    await take(text_of(element))
+
     async def _hold(self, name: str, manager: Any) -> Any:
         async def notice_loss() -> None:
             await result_of(claim.lost.wait())
@@ -199,6 +244,10 @@ class Session:
     async def _release(self, name: str) -> None:
         with suppress(hedgerow.HedgerowError):  # the end of a block reports a loss again
             await self._blocks.pop(name).aclose()
+
+
+def text_of_message(message: Any) -> str:
+    return ("gap" if message.gap else "") + str(message.data, "utf-8").rstrip()
 
 
 def task_of(role: str, call: Call) -> Callable[[Any], object]:
@@ -304,7 +353,7 @@ def snake_case(fields: Json) -> Json:
 
 
 simulation.install()
-logging.getLogger("hedgerow").disabled = True
+logging.getLogger("hedgerow").setLevel(logging.INFO)
 if not USES_THREADS:
     loop = asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, daemon=True).start()

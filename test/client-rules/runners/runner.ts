@@ -3,6 +3,7 @@ import type { UniversalClientRequest, UniversalClientResponse } from "@connectrp
 import type { AttachedNode } from "../../../src/api/attached-node.ts";
 import type { ClusterClient } from "../../../src/api/cluster.ts";
 import type { SendContext } from "../../../src/api/handlers.ts";
+import type { Subscription } from "../../../src/api/topics.ts";
 import type { Mirror, MirrorOptions } from "../../../src/api/watches.ts";
 import { AttachedCluster } from "../../../src/client/attach/attached-cluster.ts";
 import { RemoteCluster } from "../../../src/client/cluster/remote-cluster.ts";
@@ -10,7 +11,7 @@ import { WEB_PLATFORM } from "../../../src/client/connect.ts";
 import type { Platform } from "../../../src/client/connect-options.ts";
 import { bytesOf } from "../../../src/client/transport/http-client.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { silentLogger } from "../../../src/observe/logger.ts";
+import type { Logger } from "../../../src/observe/logger.ts";
 import { realTime } from "../../../src/runtime/real-time.ts";
 import { random, restartRandom } from "../../kit/seeds.ts";
 import type { Call } from "../case.ts";
@@ -43,6 +44,15 @@ class Session {
   readonly cancels = new Map<number, AbortController>();
   readonly #releases = new Map<string, () => Promise<void>>();
   #mirror!: Mirror;
+  /** Each resolves when the consumers of its key, prefix or topic wake. */
+  readonly #wakings = new Map<string, PromiseWithResolvers<void>>();
+  #logLines = 0;
+  readonly #logger: Logger = {
+    debug() {},
+    info: () => void this.#logLines++,
+    warn: () => void this.#logLines++,
+    error: () => void this.#logLines++,
+  };
   readonly #platform: Platform = {
     ...WEB_PLATFORM,
     openHttp: () => ({ send: (request) => this.#send(request), close() {} }),
@@ -57,13 +67,13 @@ class Session {
   #cluster: ClusterClient;
 
   constructor(private readonly settings: Omit<Extract<Command, { do: "begin" }>, "do">) {
-    this.#cluster = new RemoteCluster({ ...settings, logger: silentLogger }, this.#platform);
+    this.#cluster = new RemoteCluster({ ...settings, logger: this.#logger }, this.#platform);
   }
 
   start(number: number, call: Call): void {
     const cancel = new AbortController();
     this.cancels.set(number, cancel);
-    this.#call(call, cancel.signal).then(
+    this.#call(number, call, cancel.signal).then(
       (value = null) => this.events.push({ event: "return", number, value }),
       (error) => {
         if (!HedgerowError.is(error)) throw error;
@@ -72,17 +82,24 @@ class Session {
     );
   }
 
-  async #call(given: Call, signal: AbortSignal): Promise<unknown> {
+  async #call(number: number, given: Call, signal: AbortSignal): Promise<unknown> {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
     const { background, callbacks, onSend, handlerPuts, ...ofWork } = more;
-    const { owner, lingerMs = 0, failures, ...other } = ofWork;
+    const { owner, lingerMs = 0, failures, sleeps, bytes = 0, ...other } = ofWork;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
     const limits = { timeoutMs, signal };
     const fenced = { ...limits, fence };
     const write = { ...fenced, ifVersion, id };
+    const consume = async (texts: AsyncIterable<string>): Promise<void> => {
+      for await (const text of texts) {
+        this.events.push({ event: "element", number, text });
+        if (sleeps) await this.#waking(key).promise;
+      }
+      if (signal.aborted) throw new HedgerowError("canceled", "the loop has ended");
+    };
     switch (call) {
       case "get":
         return (await cluster.getEntry(key, limits))?.value;
@@ -98,6 +115,18 @@ class Session {
           ...(callbacks && this.#mirrorCallbacks),
         });
         return null;
+      case "watch":
+        return consume(textsOf(cluster.watch(key, { fromId: "", signal }), ({ id }) => id));
+      case "watchPrefix":
+        return consume(textsOf(cluster.watch({ prefix: key, signal }), ({ cursor }) => cursor));
+      case "subscribe":
+        return consume(subscribedTexts(await cluster.subscribe(key, limits)));
+      case "wake":
+        return this.#waking(key).resolve();
+      case "publish":
+        return cluster.publish(key, value.padEnd(bytes), limits);
+      case "logLines":
+        return this.#logLines;
       case "closeMirror":
         return this.#mirror.close();
       case "mirroredKeys":
@@ -157,7 +186,7 @@ class Session {
           ...settings,
           ...(onSend && { onSend: handle }),
           background,
-          logger: silentLogger,
+          logger: this.#logger,
         };
         this.#cluster = await AttachedCluster.open(addresses[0] as string, options, this.#platform);
         return null;
@@ -194,6 +223,12 @@ class Session {
 
   #notice(text: string): void {
     this.events.push({ event: "notice", text });
+  }
+
+  #waking(key: string): PromiseWithResolvers<void> {
+    const waking = this.#wakings.get(key) ?? Promise.withResolvers<void>();
+    this.#wakings.set(key, waking);
+    return waking;
   }
 
   #hold<T extends { signal: AbortSignal; release(): Promise<void> }>(name: string, claim: T): T {
@@ -274,6 +309,21 @@ interface AllFields {
   readonly owner?: string;
   readonly lingerMs?: number;
   readonly failures?: number;
+  readonly sleeps?: true;
+  readonly bytes?: number;
+}
+
+async function* textsOf<T>(
+  elements: AsyncIterable<T>,
+  textOf: (element: T) => string,
+): AsyncGenerator<string> {
+  for await (const element of elements) yield textOf(element);
+}
+
+async function* subscribedTexts(messages: Subscription): AsyncGenerator<string> {
+  yield "subscribed";
+  for await (const { gap, data } of messages)
+    yield `${gap ? "gap" : ""}${Buffer.from(data).toString().trimEnd()}`;
 }
 
 function sleep(ms: number): Promise<void> {

@@ -1,0 +1,162 @@
+// The subscriptions of topics in src/client/DESIGN.md.
+import type { Case, Step } from "../case.ts";
+import { messages, subscribed, wake, yields } from "./items.ts";
+import { unknownMethodErrors } from "./responses.ts";
+
+const OLDER_NODES = Object.values(unknownMethodErrors("Subscribe"));
+
+const CONFIRMATIONS: readonly Case[] = [
+  {
+    name: "subscribe returns only with the node's first response",
+    steps: [
+      { call: "subscribe", key: "t" },
+      [{ request: "Subscribe", as: "t", respond: "opened" }, { passMs: 1_000 }],
+      [{ respondTo: "t", respond: messages() }, ...yields("t", "subscribed")],
+    ],
+  },
+  {
+    name: "before its first confirmation a subscription is repeated like a read, and yields no gap",
+    client: { addresses: 2 },
+    steps: [
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", to: "a", respond: "connection breaks" },
+      { request: "Subscribe", to: "b", respond: messages(["1"]) },
+      yields("t", "subscribed", "1"),
+    ],
+  },
+  {
+    name: "without a node, subscribe fails within the client's timeout",
+    steps: [
+      { whenever: "Subscribe", respond: "connection refused" },
+      { call: "subscribe", key: "t" },
+      { fails: "unavailable", afterMs: { min: 8_000, max: 10_500 } },
+      { passMs: 20_000 },
+    ],
+  },
+  {
+    name: "without a confirmation, subscribe fails with timeout",
+    steps: [
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", as: "t", respond: "opened" },
+      { fails: "timeout", afterMs: { min: 10_000, max: 10_500 } },
+      [{ aborts: "t", afterMs: 0 }, { passMs: 20_000 }],
+    ],
+  },
+  ...OLDER_NODES.map((respond): Case => ({
+    name: `after ${respond.error} from an older release, subscribe fails with not_supported, and names the fix`,
+    steps: [
+      { whenever: "WatchFeed", respond: { error: respond.error } },
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", singly: true, respond },
+      { fails: "not_supported", saying: "update", afterMs: 0 },
+    ],
+  })),
+  {
+    name: "the timeout of the wait does not end a confirmed subscription",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      [...subscribed(), { passMs: 5_000 }],
+      [{ respondTo: "t", respond: messages(["1"]) }, ...yields("t", "1")],
+    ],
+  },
+  {
+    name: "a cancellation ends the wait for the confirmation",
+    steps: [
+      [
+        { call: "subscribe", key: "t" },
+        { request: "Subscribe", as: "t", respond: "opened" },
+      ],
+      [{ cancel: "t" }, { fails: "canceled", afterMs: 0 }],
+      [{ aborts: "t", afterMs: 0 }, { passMs: 20_000 }],
+    ],
+  },
+];
+
+const ELEMENTS: readonly Case[] = [
+  {
+    name: "each message is an element, a gap precedes the messages of its response, and an empty response yields nothing",
+    steps: [
+      subscribed(),
+      [{ respondTo: "t", respond: messages(["1", "", "2"]) }, ...yields("t", "1", "", "2")],
+      { respondTo: "t", respond: messages() },
+      [{ respondTo: "t", respond: messages(["5"], { gap: true }) }, ...yields("t", "gap", "5")],
+      [{ respondTo: "t", respond: messages([], { gap: true }) }, ...yields("t", "gap")],
+    ],
+  },
+  {
+    name: "the gap and the messages of the first response are yielded",
+    steps: [
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", respond: messages(["1"], { gap: true }) },
+      yields("t", "subscribed", "gap", "1"),
+    ],
+  },
+  {
+    name: "messages that come before the loop begins are kept",
+    steps: [
+      subscribed({ sleeps: true }),
+      ["1", "2"].map((text): Step => ({ respondTo: "t", respond: messages([text]) })),
+      [wake("t"), ...yields("t", "1", "2")],
+    ],
+  },
+  {
+    name: "when the client closes, a subscription ends with stopped",
+    steps: [
+      subscribed(),
+      { call: "close", returns: null },
+      [{ fails: "stopped", of: "t" }, { aborts: "t" }, { passMs: 20_000 }],
+    ],
+  },
+];
+
+const OUTAGES: readonly Case[] = [
+  ...[false, true].map((gap): Case => ({
+    name: `after an outage a subscription yields one gap, when a node confirms it ${gap ? "with" : "without"} a gap`,
+    steps: [
+      subscribed(),
+      { whenever: "Subscribe", respond: "connection refused" },
+      [{ respondTo: "t", respond: "connection breaks" }, { passMs: 25_000 }],
+      [{ request: "Subscribe", as: "t", respond: "opened" }, { passMs: 1_000 }],
+      [{ respondTo: "t", respond: messages([], { gap }) }, ...yields("t", "gap")],
+      [{ respondTo: "t", respond: messages(["1"]) }, ...yields("t", "1")],
+    ],
+  })),
+  {
+    name: "each new confirmation yields a gap, also with messages in its response",
+    client: { addresses: 2 },
+    steps: [
+      subscribed(),
+      { respondTo: "t", respond: "connection breaks" },
+      { request: "Subscribe", to: "b", as: "t", respond: messages(["1"]) },
+      yields("t", "gap", "1"),
+      { respondTo: "t", respond: { message: {}, next: { error: "stopped" } } },
+      [{ request: "Subscribe", to: "a", respond: messages(["2"]) }, ...yields("t", "gap", "2")],
+    ],
+  },
+  ...OLDER_NODES.map((respond): Case => ({
+    name: `after ${respond.error} from an older release, a confirmed subscription continues at the next address`,
+    client: { addresses: 3 },
+    steps: [
+      subscribed(),
+      { whenever: "WatchFeed", to: "b", respond: { error: respond.error } },
+      { respondTo: "t", respond: "connection breaks" },
+      { request: "Subscribe", to: "b", singly: true, respond },
+      [{ request: "Subscribe", to: "c", respond: messages() }, ...yields("t", "gap")],
+    ],
+  })),
+  {
+    name: "while all nodes are of an older release, a confirmed subscription goes on trying, and warns once",
+    steps: [
+      { whenever: "WatchFeed", respond: { error: "not_supported" } },
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", singly: true, as: "t", respond: messages() },
+      [...yields("t", "subscribed"), { call: "logLines", returns: 1 }], // the fallback
+      { whenever: "Subscribe", singly: true, respond: { error: "not_supported" } },
+      [{ respondTo: "t", respond: "connection breaks" }, { passMs: 25_000 }],
+      [{ request: "Subscribe", singly: true, respond: messages() }, ...yields("t", "gap")],
+      { call: "logLines", returns: 2 },
+    ],
+  },
+];
+
+export const SUBSCRIPTIONS: readonly Case[] = [...CONFIRMATIONS, ...ELEMENTS, ...OUTAGES];

@@ -47,6 +47,7 @@ export interface FeedCaller {
 }
 
 type Change = Pick<ChangeFeedRequest, "add" | "remove">;
+type WatchRequest = Extract<FeedItem["request"], { case: "log" | "prefix" }>;
 
 /** Throws `too_large`. */
 export function checkChange({ add, remove }: Change): void {
@@ -143,13 +144,22 @@ export class Feed implements ListedFeed, PacedWork {
   #add({ id, request }: FeedItem, added: Map<string, ItemGroup>): void {
     if (id <= this.#lastId) return;
     this.#lastId = id;
-    if (request.case === undefined) return this.#notices.addRefused(id, UNKNOWN_ITEM);
+    if (request.case === undefined) {
+      this.#notices.addRefused(id, UNKNOWN_ITEM);
+      return;
+    }
     const refusal = this.parts.limits.enter(this.#client);
     if (refusal !== null) {
       this.parts.directory.refusals++;
-      return this.#notices.addRefused(id, refusal);
+      this.#notices.addRefused(id, refusal);
+    } else if (request.case === "topic") {
+      this.#subscribe(id, request.value.topic);
+    } else {
+      this.#watch(id, request, added);
     }
-    if (request.case === "topic") return this.#subscribe(id, request.value.topic);
+  }
+
+  #watch(id: number, request: WatchRequest, added: Map<string, ItemGroup>): void {
     const host = this.#watchHost;
     const group = added.getOrInsertComputed(textOf(request), () =>
       request.case === "log"
@@ -261,7 +271,7 @@ export class Feed implements ListedFeed, PacedWork {
 }
 
 /** A text that is the same only for requests with the same responses. */
-function textOf(request: Extract<FeedItem["request"], { case: "log" | "prefix" }>): string {
+function textOf(request: WatchRequest): string {
   const { case: kind, value } = request;
   return JSON.stringify(
     kind === "log"

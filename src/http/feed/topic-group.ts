@@ -1,4 +1,4 @@
-import type { TopicDelivery } from "../../topics/subscribers.ts";
+import { queuedBytes, type TopicDelivery } from "../../topics/subscribers.ts";
 import type { Topics } from "../../topics/topics.ts";
 import type { ItemGroup } from "./item-group.ts";
 import type { FeedResponse, ResponseQueue } from "./response-queue.ts";
@@ -7,8 +7,6 @@ import type { FeedResponse, ResponseQueue } from "./response-queue.ts";
 export const MAX_UNSENT_TOPIC_BYTES = 8 * 1024 * 1024;
 /** Bytes up to which deliveries share a response, as the protocol says. */
 const MAX_RESPONSE_BYTES = 1024 * 1024;
-/** Bytes that each message counts beside its data, for its object. */
-const OVERHEAD_BYTES = 64;
 
 /** The state that the subscriptions of one stream share. */
 export interface TopicStream {
@@ -96,7 +94,7 @@ export class TopicGroup implements ItemGroup {
     this.#state = "subscribed";
     const { stream } = this;
     let bytes = 0;
-    for (const { length } of data) bytes += length + OVERHEAD_BYTES;
+    for (const message of data) bytes += queuedBytes(message);
     if (bytes > 0 && stream.unsentBytes + bytes > MAX_UNSENT_TOPIC_BYTES) {
       // The topic's older messages go too. That frees memory for other topics, and the client catches up sooner.
       if (this.#unsent.at(-1)?.data.length !== 0) stream.topics.stats.gaps.slow_subscriber++;

@@ -10,6 +10,10 @@ import { MAX_WRITE_BYTES, MAX_WRITE_KEYS } from "../../../src/keys/write.ts";
 import * as limits from "../../../src/limits.ts";
 import { MAX_MEMBERS } from "../../../src/members/timing.ts";
 import { MAX_ATTACHMENT_STREAMS } from "../../../src/http/api/stream-gates.ts";
+import { EMPTY_FEED_MS, MAX_ADDED_ITEMS, MAX_REMOVED_ITEMS } from "../../../src/http/feed/feed.ts";
+import { FULL_CLIENTS_PER_NODE, ITEMS_PER_STREAM } from "../../../src/http/feed/item-limits.ts";
+import { MAX_UNSENT_TOPIC_BYTES } from "../../../src/http/feed/topic-group.ts";
+import { queuedBytes } from "../../../src/topics/subscribers.ts";
 import { SERVICE_BOUNDS } from "../../../src/messaging/service-bounds.ts";
 import { DEFAULT_LIMITS } from "../../../src/node/config.ts";
 import { isShardCount } from "../../../src/owners/sharding.ts";
@@ -44,6 +48,7 @@ function numbersOf(what: string): number[] {
 }
 
 const { min, max } = MESSAGE_LIMIT_RANGE;
+const clientItems = ITEMS_PER_STREAM * DEFAULT_LIMITS.maxStreams;
 
 test.each<[what: string, numbers: number[]]>([
   ["key", [limits.MAX_KEY_BYTES]],
@@ -57,6 +62,11 @@ test.each<[what: string, numbers: number[]]>([
   ["`limit` of a semaphore", [1, MAX_LIMIT]],
   ["message, reply, or message of a stream", [limits.MAX_MESSAGE_BYTES, min, max]],
   ["open streams of one client or other node", [DEFAULT_LIMITS.maxStreams]],
+  ["items of one client at a node", [clientItems, ITEMS_PER_STREAM]],
+  ["items of all clients at a node", [FULL_CLIENTS_PER_NODE * clientItems, FULL_CLIENTS_PER_NODE]],
+  ["items of one `ChangeFeed`", [MAX_ADDED_ITEMS, MAX_REMOVED_ITEMS]],
+  ["messages of topics that wait in one stream", [MAX_UNSENT_TOPIC_BYTES, queuedBytes()]],
+  ["time that a feed stays without items", [EMPTY_FEED_MS]],
   ["calls that run at once", [CALL_BOUNDS.running, CALL_BOUNDS.runningBytes]],
   ["calls that wait", [CALL_BOUNDS.waiting, CALL_BOUNDS.waitingBytes]],
   ["handlers that run at one owner", [DEFAULT_LIMITS.maxCalls]],

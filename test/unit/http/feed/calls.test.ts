@@ -2,12 +2,17 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Client, ConnectError } from "@connectrpc/connect";
-import type { HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { create } from "@bufbuild/protobuf";
+import { type Client, ConnectError, type HandlerContext } from "@connectrpc/connect";
+import {
+  type HedgerowService,
+  SubscribeRequestSchema,
+} from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../../src/hedgerow.ts";
 import type { ClientTokens } from "../../../../src/http/access/access.ts";
 import { tokensOf } from "../../../../src/http/access/tokens.ts";
 import { type ClientApi, createClientApi } from "../../../../src/http/api/client-api.ts";
+import { FeedCalls } from "../../../../src/http/feed/feed-calls.ts";
 import { DEFAULT_LIMITS } from "../../../../src/node/config.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
@@ -15,6 +20,7 @@ import * as codec from "../../../../src/rpc/codec.ts";
 import { fromConnectError } from "../../../../src/rpc/errors.ts";
 import { systemClock } from "../../../../src/runtime/system.ts";
 import { atEnd } from "../../../kit/at-end.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
 import { STALL_PROOF } from "../../../kit/started.ts";
 import { failureOf, until, untilStill } from "../../../kit/wait.ts";
 import { ClientListeners, PROTOCOLS } from "../client-listeners.ts";
@@ -36,6 +42,15 @@ beforeAll(async () => {
   await until("the first node leads", () => first.isLeader);
   second = opened.use(await Hedgerow.start({ ...shared, address: "b:1" }));
   await until("both know both", () => [first, second].every((node) => node.members().length === 2));
+  // A node's first subscription may get a gap, if a member's stream opens late.
+  for (const [node, other] of [
+    [first, second],
+    [second, first],
+  ] as const) {
+    const messages = opened.use(await node.subscribe("start"))[Symbol.asyncIterator]();
+    await other.publish("start", "m");
+    await messages.next();
+  }
 }, 120_000);
 afterAll(() => opened.disposeAsync(), 120_000);
 
@@ -63,8 +78,8 @@ async function openFeed(client: ApiClient, add: Item[], headers: RequestHeaders 
     [Symbol.asyncIterator]();
   /** Skips heartbeats, and the batches without entries by which a prefix keeps up. */
   const next = async (): Promise<string> => {
-    const line = lineOf((await responses.next()).value).replace(/ @\S*/, "");
-    return /^heartbeat$|prefix$/.test(line) ? next() : line;
+    const line = lineOf((await responses.next()).value);
+    return /^heartbeat$|prefix @/.test(line) ? next() : line.replace(/ @.*/, "");
   };
   const take = async (count: number): Promise<string[]> =>
     count === 0 ? [] : [await next(), ...(await take(count - 1))];
@@ -159,7 +174,7 @@ test.each(PROTOCOLS)(
     expect(Buffer.concat((await responses.next()).value.data).toString()).toBe("last");
     expect(await errorOf(responses.next())).toStartWith("stopped");
     await stopped;
-    expect(second.core.topics.stats.subscriptions).toBe(0);
+    expect(second.core.topics.stats.subscriptions).toBe(1); // that of beforeAll
   },
 );
 
@@ -298,6 +313,26 @@ test("a feed counts as one stream of watches, and its items have a limit of thei
   const watch = client.watchLog({ key: "quiet" })[Symbol.asyncIterator]();
   expect(await errorOf(watch.next())).toMatch(/^overloaded: 1 streams .* for watches/);
 });
+
+test.each([true, false])(
+  "a quiet subscription gets a heartbeat after 8 s only if it asks for it: %p",
+  async (heartbeats) => {
+    const clock = new ManualClock();
+    const end = new AbortController();
+    atEnd(() => end.abort());
+    const calls = new FeedCalls(first, clock, DEFAULT_LIMITS, first.core);
+    const request = create(SubscribeRequestSchema, { topic: "quiet", heartbeats });
+    const responses = calls
+      .subscribe(request, { signal: end.signal } as HandlerContext)
+      [Symbol.asyncIterator]();
+    await responses.next();
+    const coming = responses.next();
+    await until("the stream waits", () => clock.timers.size > 0);
+    clock.pass(8_000);
+    await first.publish("quiet", "m");
+    expect((await coming).value.data?.length).toBe(heartbeats ? undefined : 1);
+  },
+);
 
 test("a request beyond the limits fails, and nothing is done", async () => {
   const client = (await listen(first)).client("Connect");

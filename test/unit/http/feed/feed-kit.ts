@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { LogEntry } from "../../../../src/api/keys.ts";
-import type { WatchBatch } from "../../../../src/api/watches.ts";
+import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../../../src/api/watches.ts";
 import {
   ChangeFeedRequestSchema,
   type FeedItemSchema,
@@ -69,6 +69,8 @@ class FakeWatch implements AsyncIterableIterator<unknown> {
 
   constructor(
     readonly name: string,
+    /** The `fromId` or `cursor`. */
+    readonly from: string | undefined,
     private readonly onEnd: () => void,
   ) {}
 
@@ -123,10 +125,11 @@ export class FeedWorld {
 
   constructor(maxStreams = 4_096) {
     const { clock, logger, directory, stats } = this;
-    const watch = (target: string | { prefix: string }) => {
+    const watch = (target: string | PrefixWatchOptions, options?: WatchOptions) => {
       const name = typeof target === "string" ? target : target.prefix;
+      const from = typeof target === "string" ? options?.fromId : target.cursor;
       if (name === "throws") throw new Error("a defect");
-      const opened: FakeWatch = new FakeWatch(name, () => this.watches.delete(opened));
+      const opened: FakeWatch = new FakeWatch(name, from, () => this.watches.delete(opened));
       this.watches.add(opened);
       return opened;
     };
@@ -188,9 +191,9 @@ export class TestFeed {
   }
 
   /** The responses that come without a timer. */
-  async read(): Promise<WatchFeedResponse[]> {
+  async read(maxCount = Infinity): Promise<WatchFeedResponse[]> {
     const responses: WatchFeedResponse[] = [];
-    while (this.ended === null) {
+    while (this.ended === null && responses.length < maxCount) {
       this.#coming ??= this.feed.responses.next();
       const next = await Promise.race([this.#coming, settle()]).catch((error: unknown) => {
         this.ended = error;

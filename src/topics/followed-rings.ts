@@ -27,8 +27,9 @@ export class FollowedRings {
   /** The followers whose present outage is in the log. */
   readonly #reported = new WeakSet<RingFollower>();
   readonly #order: PublisherOrder;
-  /** null once subscriptions are confirmed. */
-  #firstWait: Timer | null;
+  readonly #firstWait: Timer;
+  /** Time of the first confirmation; Infinity before. */
+  #readySince = Number.POSITIVE_INFINITY;
   #outageCheck: Timer | null = null;
 
   constructor(
@@ -44,7 +45,7 @@ export class FollowedRings {
 
   /** Whether a new subscriber gets each later message, or a gap. */
   get isReady(): boolean {
-    return this.#firstWait === null;
+    return this.#readySince < Number.POSITIVE_INFINITY;
   }
 
   /** Number of members without an open stream. */
@@ -78,7 +79,7 @@ export class FollowedRings {
   }
 
   stop(): void {
-    this.#firstWait?.cancel();
+    this.#firstWait.cancel();
     this.#outageCheck?.cancel();
     this.#order.stop();
     for (const follower of this.#followers.values()) follower.stop();
@@ -88,8 +89,8 @@ export class FollowedRings {
     const follower: RingFollower = new RingFollower(this.context, member, start, {
       onEntry: (entry) => this.#order.add(entry),
       onOverrun: () => this.subscribers.reportGap("overrun"),
-      onOpen: (isFromEnd) => {
-        if (isFromEnd && this.isReady) this.subscribers.reportGap("unreachable");
+      onOpen: (skippedUntil) => {
+        if (skippedUntil >= this.#readySince) this.subscribers.reportGap("unreachable");
         this.#confirmIfOpen();
         if (!this.#reported.delete(follower)) return;
         this.context.logger.info("topics of a member arrive again", { member: member.address });
@@ -118,8 +119,8 @@ export class FollowedRings {
   }
 
   #confirm(): void {
-    this.#firstWait?.cancel();
-    this.#firstWait = null;
+    this.#firstWait.cancel();
+    this.#readySince = this.context.runtime.clock.now();
     this.subscribers.confirm();
   }
 

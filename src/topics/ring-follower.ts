@@ -7,6 +7,8 @@ import { decodeRingUpdate, type Publication, RING_STREAM, type RingCursor } from
 
 /** Pauses between openings. The first is well below the hold of a publisher's early request. */
 const RETRY_MS = { first: 25, max: 1_000 } as const;
+/** This node's clock may be 5 % slow, and the member's 5 % fast. */
+const MIN_CLOCK_RATIO = 0.9;
 
 /** "end": only new entries. "start": all entries that the ring ever had. */
 export type RingStart = "start" | "end" | RingCursor;
@@ -18,8 +20,8 @@ export interface FollowerEvents {
   onEntry(entry: Publication): void;
   /** Called when the ring has dropped entries that the follower needed. */
   onOverrun(): void;
-  /** Called when a stream opens. `isFromEnd`: the follower has none of the earlier entries. */
-  onOpen(isFromEnd: boolean): void;
+  /** Called when a stream opens. A stream from the ring's end skips entries: `skippedUntil` is the latest time of those. */
+  onOpen(skippedUntil: number): void;
   /** Called when an open stream breaks. */
   onBreak(): void;
 }
@@ -108,9 +110,10 @@ export class RingFollower {
 
   #receive(bytes: Uint8Array): void {
     if (this.#stop.signal.aborted) return;
-    const { entry, position, drained } = decodeRingUpdate(bytes);
+    const { entry, position, drained, idleMs } = decodeRingUpdate(bytes);
     const { cursor } = this;
-    if (position !== undefined) this.#moveTo({ ring: position.ring, index: position.index });
+    if (position !== undefined)
+      this.#moveTo({ ring: position.ring, index: position.index }, idleMs);
     else if (drained) this.#end("drained");
     else if (entry !== undefined && cursor !== null) {
       this.#next = { ring: cursor.ring, index: cursor.index + 1 };
@@ -118,7 +121,7 @@ export class RingFollower {
     } else throw new HedgerowError("invalid_argument", "topics: a ring's update is malformed");
   }
 
-  #moveTo(position: RingCursor): void {
+  #moveTo(position: RingCursor, idleMs: number): void {
     const isFromEnd = this.#next === "end";
     const expected = this.cursor?.ring === position.ring ? this.cursor.index : 0;
     this.#next = position;
@@ -126,7 +129,8 @@ export class RingFollower {
     if (this.#state === "open") return;
     this.#state = "open";
     this.#attempts = 0;
-    this.events.onOpen(isFromEnd);
+    const newestAt = this.context.runtime.clock.now() - idleMs * MIN_CLOCK_RATIO;
+    this.events.onOpen(isFromEnd ? newestAt : Number.NEGATIVE_INFINITY);
     this.#opened.resolve();
   }
 }

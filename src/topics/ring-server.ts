@@ -112,7 +112,8 @@ export class RingServer {
   }
 
   #position(index: number): Uint8Array {
-    return encodeRingUpdate({ position: { ring: this.context.ringId, index } });
+    const position = { ring: this.context.ringId, index };
+    return encodeRingUpdate({ position, idleMs: this.#ring.idleMs });
   }
 
   #nextChange(): Promise<void> {

@@ -36,7 +36,8 @@ export interface RingCursor {
   readonly index: number;
 }
 
-type UpdateFields = { entry: Publication } | { position: RingCursor } | { drained: true };
+type UpdateFields =
+  { entry: Publication } | { position: RingCursor; idleMs: number } | { drained: true };
 
 export function encodeRingUpdate(update: UpdateFields): Uint8Array {
   const plain = PlainCodec.of(RingUpdateSchema).encode(update);

@@ -17,6 +17,7 @@ export class TopicRing {
   readonly #entries = new Map<number, StoredUpdate>();
   #start = 0;
   #bytes = 0;
+  #lastAppendedAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly clock: Clock) {}
 
@@ -30,6 +31,11 @@ export class TopicRing {
     return this.#start + this.#entries.size;
   }
 
+  /** Milliseconds since the newest entry; Infinity before the first. */
+  get idleMs(): number {
+    return this.clock.now() - this.#lastAppendedAt;
+  }
+
   /** Returns undefined for an entry that was dropped, or is still to come. */
   at(index: number): Uint8Array | undefined {
     return this.#entries.get(index)?.bytes;
@@ -38,6 +44,7 @@ export class TopicRing {
   append(bytes: Uint8Array): void {
     const now = this.clock.now();
     this.#entries.set(this.end, { bytes, appendedAt: now });
+    this.#lastAppendedAt = now;
     this.#bytes += bytes.length + ENTRY_COST_BYTES;
     this.trim(now);
   }

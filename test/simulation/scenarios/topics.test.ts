@@ -159,17 +159,26 @@ describe("with a fault", () => {
     expect(warnings).toEqual([expect.stringContaining("update that member")]);
   });
 
-  test("the first subscription waits 250 ms for a frozen member, whose late stream is a gap", () => {
-    const story = new TopicStory();
-    const [a, b] = story.nodes;
-    story.cluster.pause(a);
-    const { seen, waitedMs } = story.subscribe(b);
-    expect(waitedMs).toBeCloseTo(FIRST_WAIT_MS);
-    publish(a, "before its stream");
-    story.cluster.resume(a);
-    story.pass(10);
-    expect(seen).toEqual([GAP]);
-  });
+  test.each([
+    ["is a gap if it has published meanwhile", ["missed"], [GAP]],
+    ["is no gap otherwise", [], []],
+  ])(
+    "the first subscription waits 250 ms for a frozen member, whose late stream %s",
+    (_, texts, expected) => {
+      const story = new TopicStory();
+      const [a, b] = story.nodes;
+      publish(a, "before the subscription");
+      story.cluster.pause(a);
+      const { seen, waitedMs } = story.subscribe(b);
+      expect(waitedMs).toBeCloseTo(FIRST_WAIT_MS);
+      story.pass(10);
+      for (const text of texts) publish(a, text);
+      story.pass(100);
+      story.cluster.resume(a);
+      story.pass(5_000);
+      expect(seen).toEqual(expected);
+    },
+  );
 
   test("a frozen follower delays no other, and gets a gap once the ring has overrun it", () => {
     const story = new TopicStory();

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/topics.proto.
  */
 export const file_hedgerow_v1_topics: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS90b3BpY3MucHJvdG8SC2hlZGdlcm93LnYxIjsKE0Fubm91bmNlUmluZ1JlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoBCIWChRBbm5vdW5jZVJpbmdSZXNwb25zZSJhCgtSaW5nT3BlbmluZxITCgtpbmNhcm5hdGlvbhgBIAEoBBIrCghwb3NpdGlvbhgCIAEoCzIZLmhlZGdlcm93LnYxLlJpbmdQb3NpdGlvbhIQCghmcm9tX2VuZBgDIAEoCCJxCgpSaW5nVXBkYXRlEiUKBWVudHJ5GAEgASgLMhYuaGVkZ2Vyb3cudjEuUmluZ0VudHJ5EisKCHBvc2l0aW9uGAIgASgLMhkuaGVkZ2Vyb3cudjEuUmluZ1Bvc2l0aW9uEg8KB2RyYWluZWQYAyABKAgiKwoMUmluZ1Bvc2l0aW9uEgwKBHJpbmcYASABKAESDQoFaW5kZXgYAiABKAEicAoJUmluZ0VudHJ5EisKCG1lc3NhZ2VzGAEgAygLMhkuaGVkZ2Vyb3cudjEuVG9waWNNZXNzYWdlEhEKCXB1Ymxpc2hlchgCIAEoCRIQCghzZXF1ZW5jZRgDIAEoARIRCgljb250aW51ZXMYBCABKAgyYwoMVG9waWNTZXJ2aWNlElMKDEFubm91bmNlUmluZxIgLmhlZGdlcm93LnYxLkFubm91bmNlUmluZ1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJpbmdSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS90b3BpY3MucHJvdG8SC2hlZGdlcm93LnYxIjsKE0Fubm91bmNlUmluZ1JlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoBCIWChRBbm5vdW5jZVJpbmdSZXNwb25zZSJhCgtSaW5nT3BlbmluZxITCgtpbmNhcm5hdGlvbhgBIAEoBBIrCghwb3NpdGlvbhgCIAEoCzIZLmhlZGdlcm93LnYxLlJpbmdQb3NpdGlvbhIQCghmcm9tX2VuZBgDIAEoCCKCAQoKUmluZ1VwZGF0ZRIlCgVlbnRyeRgBIAEoCzIWLmhlZGdlcm93LnYxLlJpbmdFbnRyeRIrCghwb3NpdGlvbhgCIAEoCzIZLmhlZGdlcm93LnYxLlJpbmdQb3NpdGlvbhIPCgdkcmFpbmVkGAMgASgIEg8KB2lkbGVfbXMYBCABKAEiKwoMUmluZ1Bvc2l0aW9uEgwKBHJpbmcYASABKAESDQoFaW5kZXgYAiABKAEicAoJUmluZ0VudHJ5EisKCG1lc3NhZ2VzGAEgAygLMhkuaGVkZ2Vyb3cudjEuVG9waWNNZXNzYWdlEhEKCXB1Ymxpc2hlchgCIAEoCRIQCghzZXF1ZW5jZRgDIAEoARIRCgljb250aW51ZXMYBCABKAgyYwoMVG9waWNTZXJ2aWNlElMKDEFubm91bmNlUmluZxIgLmhlZGdlcm93LnYxLkFubm91bmNlUmluZ1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJpbmdSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.AnnounceRingRequest
@@ -90,7 +90,7 @@ export const RingOpeningSchema: GenMessage<RingOpening> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_topics, 2);
 
 /**
- * Has exactly one field. Its messages use no oneof and no uint64, so they are plain.
+ * Has one of `entry`, `position` and `drained`. It uses no oneof and no uint64, since those need the slower codec.
  *
  * @generated from message hedgerow.v1.RingUpdate
  */
@@ -115,6 +115,13 @@ export type RingUpdate = Message<"hedgerow.v1.RingUpdate"> & {
    * @generated from field: bool drained = 3;
    */
   drained: boolean;
+
+  /**
+   * With `position`: milliseconds since the newest entry was appended. Infinity if the ring never had one.
+   *
+   * @generated from field: double idle_ms = 4;
+   */
+  idleMs: number;
 };
 
 /**

@@ -101,6 +101,8 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     history: notFaked,
     list: notFaked,
     mirror: notFaked,
+    publish: notFaked,
+    subscribe: notFaked,
     lock: notFaked,
     semaphore: notFaked,
     spill: notFaked,

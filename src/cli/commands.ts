@@ -92,6 +92,14 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
     summary: "send a message to all members",
     load: () => import("./commands/broadcast.ts"),
   },
+  publish: {
+    summary: "send a message to the subscribers of a topic",
+    load: () => import("./commands/publish.ts"),
+  },
+  subscribe: {
+    summary: "print the messages of a topic",
+    load: () => import("./commands/subscribe.ts"),
+  },
   lock: {
     summary: "run a command while holding a lock",
     load: () => import("./commands/lock.ts"),

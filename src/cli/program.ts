@@ -150,7 +150,7 @@ function withoutValues({ code, message }: CommanderError, argv: readonly string[
 
 /** The fix for a value that the shell or commander split; empty for other errors. */
 function fixOf(argv: readonly string[], called: string, { code }: CommanderError): string {
-  const takesText = /^hedgerow (put|send|broadcast)$/.test(called);
+  const takesText = /^hedgerow (put|send|broadcast|publish)$/.test(called);
   if (code === "commander.unknownOption" && takesText)
     return "put -- before a value that begins with -, or ";
   if (code !== "commander.excessArguments") return "";

@@ -169,7 +169,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [
       ...inFolder(
         "simulation",
-        "slow/{cluster,attach,postgres,schedules}",
+        "slow/{cluster,attach,postgres,schedules,topics}",
         "late-requests",
         "pool",
       ),

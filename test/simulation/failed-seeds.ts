@@ -13,6 +13,8 @@ export const FAILED_SEEDS = {
   schedulePauses: [],
   schedules: [],
   spill: [],
+  topicRestarts: [],
+  topics: [],
 } satisfies Record<string, number[]>;
 
 /** By file of test/fuzz. */

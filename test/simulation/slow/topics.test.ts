@@ -1,0 +1,63 @@
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { PublisherOrder } from "../../../src/topics/publisher-order.ts";
+import type { Publication } from "../../../src/topics/ring-wire.ts";
+import { Subscribers } from "../../../src/topics/subscribers.ts";
+import { TopicRing } from "../../../src/topics/topic-ring.ts";
+import { Topics } from "../../../src/topics/topics.ts";
+import { expectFound } from "../control.ts";
+import { testSeeds } from "../seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { runTopicFaults, runTopicRestarts, type TopicRun } from "../topics/run-seed.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+const SEED_COUNTS = { short: 2, long: 60 };
+
+function violationsOf({ violations, delivered }: TopicRun): readonly string[] {
+  expect(delivered).toBeGreaterThan(1_000);
+  return violations;
+}
+
+const underFaults = (seed: number) => violationsOf(runTopicFaults(seed));
+const underRestarts = (seed: number) => violationsOf(runTopicRestarts(seed));
+
+testSeeds(
+  "through random faults a subscriber gets each acknowledged message once and in its publisher's order, or a gap after it",
+  "topics",
+  SEED_COUNTS,
+  underFaults,
+);
+
+testSeeds(
+  "through a rolling restart each subscriber gets all messages, and no gap",
+  "topicRestarts",
+  SEED_COUNTS,
+  underRestarts,
+);
+
+test("control: if nodes drop their gaps, a lost message is found", () => {
+  using _ = spyOn(Subscribers.prototype, "reportGap").mockImplementation(() => {});
+  expectFound([1], underFaults, /missed .* without a gap/);
+});
+
+test("control: if nodes hold no early request, a message out of order is found", () => {
+  function deliverAtOnce(this: { subscribers: Subscribers }, { messages }: Publication) {
+    this.subscribers.deliver(messages);
+  }
+  using _ = spyOn(PublisherOrder.prototype, "add").mockImplementation(deliverAtOnce);
+  expectFound([1], underRestarts, /out of order/);
+});
+
+test("control: if a ring sends an entry in place of the next, a repeated message is found", () => {
+  const { at } = TopicRing.prototype;
+  function misplaced(this: TopicRing, index: number) {
+    return at.call(this, index % 50 === 49 && index < this.end ? index - 1 : index);
+  }
+  using _ = spyOn(TopicRing.prototype, "at").mockImplementation(misplaced);
+  expectFound([1], underRestarts, /twice/);
+});
+
+test("control: if a stop does not drain its ring, a gap without a fault is found", () => {
+  using _ = spyOn(Topics.prototype, "close").mockReturnValue(null);
+  expectFound([1], underRestarts, /got a gap at \d+ without a fault/);
+});

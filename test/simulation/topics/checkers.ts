@@ -1,0 +1,68 @@
+import type { Published, Subscribed } from "./workload.ts";
+
+/** Maximum time from a message of a listed member to its delivery or its gap: a link's silence, and one interval of gaps. */
+export const REPORTED_WITHIN_MS = 8_000;
+
+function nameOf({ core, topic }: Subscribed): string {
+  return `a subscriber of ${topic} at ${core.config.address}`;
+}
+
+/** Finds messages that arrive twice, out of their publisher's order, or without having been published to the topic. */
+export function wrongOrder(subscription: Subscribed, published: readonly Published[]): string[] {
+  const known = new Set(
+    published.filter(({ topic }) => topic === subscription.topic).map(({ text }) => text),
+  );
+  const seen = new Set<string>();
+  const last = new Map<string, number>();
+  const problemOf = (text: string) => {
+    const [publisher = "", number] = text.split(" ");
+    const previous = last.get(publisher) ?? 0;
+    last.set(publisher, Number(number));
+    if (!known.has(text)) return "though it was not published there";
+    if (seen.has(text)) return "twice";
+    seen.add(text);
+    return Number(number) < previous ? `out of order, after ${previous}` : null;
+  };
+  return subscription.elements.flatMap(({ text }) => {
+    const problem = text === null ? null : problemOf(text);
+    return problem === null ? [] : [`${nameOf(subscription)} got ${text} ${problem}`];
+  });
+}
+
+/**
+ * Finds acknowledged messages with neither a delivery nor a later gap. A message is due within REPORTED_WITHIN_MS if the
+ * subscriber's node listed the origin, and was not paused. Otherwise it is due at the end, if both processes still run.
+ */
+export function silentLosses(subscription: Subscribed, published: readonly Published[]): string[] {
+  const { topic, core, machine, elements, confirmed, openAt, pausedAt } = subscription;
+  const deliveredAt = new Map(elements.map(({ text, at }) => [text, at]));
+  const gaps = elements.filter(({ text }) => text === null);
+  const endedAt = published.at(-1)?.at ?? 0;
+  const staysToEnd = machine.alive && openAt > endedAt + REPORTED_WITHIN_MS;
+  const dueAt = ({ at, listedBy, origin }: Published) => {
+    const deadline = at + REPORTED_WITHIN_MS;
+    const isPaused = pausedAt.some((time) => time >= at && time <= deadline);
+    if (listedBy.has(core) && !isPaused) return deadline <= openAt ? deadline : null;
+    return staysToEnd && (origin.alive || listedBy.has(core)) ? openAt : null;
+  };
+  const isLost = (message: Published) => {
+    const { text, step, isAcknowledged } = message;
+    if (!isAcknowledged || message.topic !== topic || step < (confirmed?.step ?? Infinity))
+      return false;
+    const arrivedAt = deliveredAt.get(text) ?? Infinity;
+    const gapAt = gaps.find((gap) => gap.step > step)?.at ?? Infinity;
+    return Math.min(arrivedAt, gapAt) > (dueAt(message) ?? Infinity);
+  };
+  return published
+    .filter(isLost)
+    .map(
+      ({ text, at }) => `${nameOf(subscription)} missed ${text} of ${at.toFixed(0)} without a gap`,
+    );
+}
+
+/** For runs without faults. */
+export function needlessGaps(subscription: Subscribed): string[] {
+  return subscription.elements
+    .filter(({ text }) => text === null)
+    .map(({ at }) => `${nameOf(subscription)} got a gap at ${at.toFixed(0)} without a fault`);
+}

@@ -1,0 +1,66 @@
+import { LEASE_MS, Story } from "../scenarios/world.ts";
+import { injectFaults } from "../world/faults.ts";
+import { Tempo } from "../world/tempo.ts";
+import { needlessGaps, REPORTED_WITHIN_MS, silentLosses, wrongOrder } from "./checkers.ts";
+import { TopicWorkload } from "./workload.ts";
+
+const FAULTS_MS = 20_000;
+/** Time without faults in which the publishers go on. */
+const RECOVERY_MS = 5_000;
+/** Longer than a rolling restart with its pauses. */
+const RESTARTS_MS = 5 * LEASE_MS;
+
+export interface TopicRun {
+  readonly violations: readonly string[];
+  readonly delivered: number;
+  readonly gaps: number;
+}
+
+/** Runs five nodes through the cluster's random faults. */
+export function runTopicFaults(seed: number): TopicRun {
+  const story = new Story({ nodes: 5, drift: seed % 2 === 1, generations: true }, seed);
+  const { cluster } = story;
+  const workload = new TopicWorkload(cluster);
+  workload.start(FAULTS_MS + RECOVERY_MS);
+  injectFaults(cluster, FAULTS_MS, new Tempo(cluster.scheduler, cluster.prng.fork(), 0), false);
+  story.pass(FAULTS_MS);
+  cluster.heal();
+  story.pass(RECOVERY_MS + REPORTED_WITHIN_MS + 1_000);
+  return judge(workload, []);
+}
+
+/** Replaces four of five nodes one after another: in odd seeds at their addresses, in even seeds by new nodes first. */
+export function runTopicRestarts(seed: number): TopicRun {
+  const story = new Story({ nodes: 5 }, seed);
+  const { cluster } = story;
+  const prng = cluster.prng.fork();
+  story.settledLeader();
+  const workload = new TopicWorkload(cluster);
+  const untilMs = story.now + RESTARTS_MS;
+  workload.start(untilMs);
+  for (const [i, node] of cluster.nodes.slice(1).entries()) {
+    story.pass(prng.between(0, 1_500));
+    if (seed % 2 === 0) {
+      const added = cluster.add(`10.0.1.${i + 1}:8080`);
+      workload.addSubscribers(added, untilMs);
+      story.until("the new node starts", LEASE_MS, () => added.core.running);
+    }
+    cluster.stop(node);
+    story.until("the node ends", LEASE_MS, () => !node.machine.alive);
+    if (seed % 2 === 0) continue;
+    cluster.restart(node);
+    story.until("the node starts again", LEASE_MS, () => node.core.running);
+  }
+  story.pass(untilMs + REPORTED_WITHIN_MS + 1_000 - story.now);
+  return judge(workload, workload.subscriptions.flatMap(needlessGaps));
+}
+
+function judge({ subscriptions, published }: TopicWorkload, found: readonly string[]): TopicRun {
+  const violations = subscriptions.flatMap((subscription) => [
+    ...wrongOrder(subscription, published),
+    ...silentLosses(subscription, published),
+  ]);
+  const elements = subscriptions.flatMap((subscription) => subscription.elements);
+  const gaps = elements.filter(({ text }) => text === null).length;
+  return { violations: [...found, ...violations], delivered: elements.length - gaps, gaps };
+}

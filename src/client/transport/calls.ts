@@ -13,7 +13,6 @@ import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import {
   GetRequestSchema,
-  type GetResponse,
   HedgerowService,
   type PublishRequest,
   SendToOwnerRequestSchema,
@@ -43,7 +42,6 @@ import {
   lacksId,
   mayRepeat,
 } from "./retry-rules.ts";
-import type { BatchableCallOptions } from "./sharing/call-kinds.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
 import { WatchOpener } from "./watch-opener.ts";
 
@@ -151,11 +149,9 @@ export class Calls {
     );
   }
 
-  /** Reads the two newest versions of a key, for its watch. The timeout begins when the read has its turn. */
-  async getForWatch(key: string, options: CallOptions): Promise<GetResponse> {
+  /** Calls `read`, which finds the position of a watch, when it has its turn. Thousands of watches may start at once. */
+  async readForWatch<T>(options: CallOptions, read: () => Promise<T>): Promise<T> {
     using turn = this.#begin(HedgerowService.method.get.name, options, Infinity);
-    const call: BatchableCallOptions = { ...options, startsWatch: true };
-    const read = () => this.get({ key, limit: 2n }, call);
     return await this.#watchStarts.run(turn, 0, read, inCurrentContext);
   }
 

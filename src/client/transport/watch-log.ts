@@ -25,13 +25,18 @@ export async function* watchLog(
 ): AsyncGenerator<WatchLogResponse, void, undefined> {
   const { key, fromId } = create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
-  /** Two versions include an appended one, if the key has any. */
-  const readNewest = async () => {
+  const callNow = () => {
     const { signal, headers } = options;
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
-    const call = { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
-    return (await calls.getForWatch(key, call)).entries;
+    return { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
   };
+  const read = async (limit: bigint) => (await calls.get({ key, limit }, callNow())).entries;
+  /** Includes an appended version, if the key has any. Only a read of one version can share a request. */
+  const readNewest = () =>
+    calls.readForWatch(callNow(), async () => {
+      const newest = await read(1n);
+      return newest[0]?.id === NO_APPEND_ID ? await read(2n) : newest;
+    });
   const position = new WatchPosition(fromId ?? "");
   if (fromId === undefined) position.begin(await readNewest());
   const method = HedgerowService.method.watchLog;

@@ -27,21 +27,19 @@ export interface BatchableAcquisition {
 
 export interface BatchableCallOptions extends CallOptions {
   readonly acquisition?: BatchableAcquisition;
-  /** Marks the read of two versions with which a watch starts. Thousands of watches may start at once. */
-  readonly startsWatch?: true;
 }
 
 /** The method that can carry this call; null if the call always needs a request of its own. */
 export function batchMethodOf(
   method: DescMethod,
   request: Message,
-  { acquisition, startsWatch }: BatchableCallOptions,
+  { acquisition }: BatchableCallOptions,
 ): BatchMethod | null {
   switch (method) {
     case METHODS.get: {
       const { limit, pageToken } = request as GetRequest;
       const isNewest = Number(limit) === 0 || Number(limit) === 1;
-      return (isNewest || startsWatch) && !pageToken ? METHODS.batchReads : null;
+      return isNewest && !pageToken ? METHODS.batchReads : null;
     }
     case METHODS.put:
     case METHODS.transact:

@@ -19,7 +19,7 @@ import { NotSent } from "./sharing/shared-attempt.ts";
 
 /** Maximum bytes of the queued messages: 16 full requests. More would mean that the program outruns its node. */
 const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
-/** Bytes that a queued message counts beside its topic and data. */
+/** Bytes that a message counts beside its topic and data, also in a request. So that stays below nginx's limit of 1 MiB. */
 const QUEUED_OVERHEAD_BYTES = 64;
 
 export interface TopicPublisherOptions {
@@ -34,7 +34,7 @@ export interface TopicPublisherOptions {
 /** One call of `publish`. */
 interface PublishCall extends Expiring {
   readonly message: TopicMessage;
-  /** Of its topic and data. */
+  /** Its share of the limits of the queue and of a request. */
   readonly bytes: number;
   readonly operation: Operation;
   readonly result: PromiseWithResolvers<void>;
@@ -78,10 +78,9 @@ export class TopicPublisher {
   publish(topic: string, data: Uint8Array, options: CallOptions = {}): Promise<void> {
     const { runtime, timeoutMs, authorization } = this.options;
     const operation = new Operation(runtime.clock, "publish", options, timeoutMs);
-    const bytes = Buffer.byteLength(topic) + data.length;
+    const bytes = Buffer.byteLength(topic) + data.length + QUEUED_OVERHEAD_BYTES;
     if (options.signal?.aborted) operation.check();
-    if (this.#queuedBytes + bytes + QUEUED_OVERHEAD_BYTES > MAX_QUEUED_BYTES)
-      throw fullQueueError();
+    if (this.#queuedBytes + bytes > MAX_QUEUED_BYTES) throw fullQueueError();
     const end = () => this.#interrupt(call);
     const call: PublishCall = {
       message: { $typeName: "hedgerow.v1.TopicMessage", topic, data },
@@ -94,7 +93,7 @@ export class TopicPublisher {
       token: null,
     };
     this.#queue.add(call);
-    this.#queuedBytes += bytes + QUEUED_OVERHEAD_BYTES;
+    this.#queuedBytes += bytes;
     this.#deadlines.add(call);
     // Read here, since a token's function may depend on the caller's context.
     authorization().then(
@@ -220,7 +219,7 @@ export class TopicPublisher {
   /** Returns whether the call was queued. */
   #dequeue(call: PublishCall): boolean {
     const wasQueued = this.#queue.delete(call);
-    if (wasQueued) this.#queuedBytes -= call.bytes + QUEUED_OVERHEAD_BYTES;
+    if (wasQueued) this.#queuedBytes -= call.bytes;
     return wasQueued;
   }
 }

@@ -12,6 +12,13 @@ def long_ephemeral_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hedgerow._ephemeral_lock.DEFAULT_LEASE", LONG)
 
 
+@pytest.fixture
+def long_stream_silence(monkeypatch: pytest.MonkeyPatch) -> None:
+    """No stall of the machine breaks a stream, which would cause a gap and further requests."""
+    monkeypatch.setattr("hedgerow._feed.STREAM_IDLE_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._connection.Connection.stream.__defaults__", (LONG,))
+
+
 @pytest.fixture(scope="session")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     with Node(tmp_path_factory.mktemp("node"), "--shards", "7", "--lease", f"{LONG // 2}s") as node:

@@ -39,6 +39,8 @@ def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -
             lambda: cluster.mirror("k"),
             lambda: next(cluster.watch_prefix("k")),
             lambda: cluster.schedule("s", "@daily", print),
+            lambda: cluster.publish("t", "m"),
+            lambda: cluster.subscribe("t"),
         ):
             with raises("not_supported", "update"):
                 call()

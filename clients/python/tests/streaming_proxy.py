@@ -1,7 +1,9 @@
 """An HTTP proxy on loopback that passes streams on, and can hold, refuse or redirect the calls of one method."""
 
+import base64
 import http.client
 import http.server
+import json
 import threading
 import time
 from collections.abc import Iterator
@@ -10,6 +12,8 @@ from dataclasses import dataclass, field
 
 from nodes import Node
 from recording_proxy import Request
+
+from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 
 
 @dataclass
@@ -22,6 +26,8 @@ class StreamingProxy:
     """Methods whose requests reach the node, and whose responses wait."""
     refused: dict[str, int] = field(default_factory=dict)
     """HTTP statuses by method. The node does not get these requests."""
+    failures: dict[str, tuple[str, str]] = field(default_factory=dict)
+    """The code and message of a node's error by method. The node does not get these requests."""
     max_body: int | None = None
     cuts: int = 0
     """Raising this number ends the open streams."""
@@ -44,6 +50,8 @@ def streaming_proxy(node: Node) -> Iterator[StreamingProxy]:
             with suppress(OSError, http.client.HTTPException):  # the client or the node has gone
                 if status := 413 if is_too_large else proxy.refused.get(request.method):
                     self.send_error(status)
+                elif failure := proxy.failures.get(request.method):
+                    self._fail(*failure)
                 else:
                     self._forward(request)
 
@@ -57,6 +65,14 @@ def streaming_proxy(node: Node) -> Iterator[StreamingProxy]:
             while chunk := self.rfile.read(int(self.rfile.readline(), 16) + 2)[:-2]:
                 body += chunk
             return body
+
+        def _fail(self, code: str, message: str) -> None:
+            detail = base64.b64encode(pb.ErrorDetail(code=code).to_binary()).decode()
+            details = [{"type": "hedgerow.v1.ErrorDetail", "value": detail}]
+            self.send_response(503)
+            self.send_header("content-type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps({"code": "unavailable", "message": message, "details": details}).encode())
 
         def _forward(self, request: Request) -> None:
             cuts = proxy.cuts

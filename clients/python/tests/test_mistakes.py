@@ -71,6 +71,10 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.delete_prefix(""), ValueError, "at least one character"),
         (lambda c: c.send({}), TypeError, "bytes or str"),
         (lambda c: c.semaphore("s", 0).__enter__(), ValueError, "pass 1 to"),
+        (lambda c: c.publish("t", {}), TypeError, "bytes or str"),
+        (lambda c: c.publish("\ud800", "x"), hedgerow.HedgerowError, "invalid_argument"),
+        (lambda c: c.subscribe(7), TypeError, "pass a str"),
+        (lambda c: next(c.watch("\ud800", from_id="")), hedgerow.HedgerowError, "invalid_argument"),
         (lambda c: c.watch("k", until=5), TypeError, "`lost` of a lock"),
         (lambda c: c.mirror("k", background=True, timeout=5), ValueError, "remove one"),
         (lambda _: hedgerow.attach(URL, background=True, attach_timeout=5), ValueError, "remove one"),
@@ -119,6 +123,8 @@ FIRST_CALLS: list[Callable[[hedgerow.Cluster], object]] = [
     lambda cluster: cluster.mirror("k"),
     lambda cluster: cluster.watch("k"),
     lambda cluster: cluster.broadcast("m"),
+    lambda cluster: cluster.publish("t", "m"),
+    lambda cluster: cluster.subscribe("t"),
 ]
 REFUSED_CALLS: list[Callable[[hedgerow.Cluster], object]] = [
     *FIRST_CALLS,

@@ -4,7 +4,6 @@ import asyncio
 import socket
 import threading
 from pathlib import Path
-from typing import NoReturn
 from unittest.mock import patch
 
 import pytest
@@ -68,23 +67,18 @@ def test_in_the_background_a_refusal_is_logged_and_tried_again(node: Node, caplo
             await eventually(lambda: mirror.synced and len(proxy.bodies_of("Attach")) > 1)
 
     with streaming_proxy(node) as proxy:
-        proxy.refused["WatchPrefix"] = 403
+        proxy.refused.update(WatchFeed=403, WatchPrefix=403)
         asyncio.run(main())
 
 
 def test_watches_beyond_a_limit_share_one_warning_and_go_on_trying(
     node: Node, caplog: pytest.LogCaptureFixture
 ) -> None:
-    def refuse(*_: object) -> NoReturn:
-        refusals.append(None)
-        raise hedgerow.HedgerowError("overloaded", "too many streams: raise --max-streams")
-
-    refusals: list[None] = []
-    with connect(node.url) as cluster:
-        with patch("hedgerow._connection.Connection.stream", refuse):
+    with streaming_proxy(node) as proxy, connect(proxy.url) as cluster:
+        with patch.dict(proxy.failures, WatchFeed=("overloaded", "too many streams: raise --max-streams")):
             mirror = cluster.mirror("limited/", background=True)
             cluster.mirror("also-limited/", background=True)
-            until(lambda: len(refusals) > 6)
+            until(lambda: len(proxy.bodies_of("WatchFeed")) > 6)
             assert mirror.error is not None
             assert mirror.error.code == "overloaded"
         until(lambda: mirror.synced)

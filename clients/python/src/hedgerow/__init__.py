@@ -54,6 +54,7 @@ from ._types import (
     Run,
     RunInfo,
     ScheduleInfo,
+    TopicMessage,
     Updated,
     Value,
     Written,
@@ -61,6 +62,7 @@ from ._types import (
 
 if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
+    from ._async_watch import AsyncWatch
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
     from ._attach.types import KeyMessage, KeySet, LeaderMessage, Message, Owned, OwnedChange, Term
@@ -68,13 +70,12 @@ if TYPE_CHECKING:
     from ._cluster import Cluster, Watch, connect
     from ._mirror import Mirror
     from ._tasks import Background
-    from ._watches import AsyncWatch
 else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
-        "AsyncWatch": "._watches",
+        "AsyncWatch": "._async_watch",
         "AttachedCluster": "._attach.cluster",
         "Background": "._tasks",
         "Cluster": "._cluster",
@@ -163,6 +164,7 @@ __all__ = [
     "Term",
     "TimedOutError",
     "TooLargeError",
+    "TopicMessage",
     "UnauthenticatedError",
     "UnavailableError",
     "Updated",

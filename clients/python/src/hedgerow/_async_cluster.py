@@ -17,6 +17,7 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
+from ._async_watch import AsyncWatch
 from ._broadcast import collect_replies
 from ._callbacks import with_blocking_warning
 from ._calls import Calls
@@ -31,11 +32,16 @@ from ._grant_requests import lease_ms_of
 from ._mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
 from ._mirror_callbacks import MirrorCallbacks
 from ._pages import async_pages, extend_history, history_request
+from ._per_loop import PerLoop
+from ._publisher import Publisher
 from ._retried_task import FailureCounts
 from ._schedules import Schedules, build_run_request
 from ._service import Request, Response, Service
 from ._single_use import async_single_use
+from ._streams import Streams
+from ._subscription import Subscription
 from ._tasks import Background, BackgroundGroup
+from ._topics import topic_size_of
 from ._types import (
     Batch,
     Entry,
@@ -48,12 +54,13 @@ from ._types import (
     Run,
     RunInfo,
     ScheduleInfo,
+    TopicMessage,
     Updated,
     Value,
     Written,
 )
 from ._updates import Update, Updates
-from ._watches import AsyncWatch, KeyWatch, PrefixWatch
+from ._watches import KeyWatch, PrefixWatch
 from ._while_locked import WhileLocked
 from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
@@ -98,13 +105,15 @@ class AsyncCluster:
     """A client of a cluster. Its locks, permits and ephemeral keys last until it closes, even if nodes stop.
 
     It checks the arguments, and passes each call to its part: `Calls` repeats requests, `Claims` acquires locks and
-    permits, `Schedules` runs jobs, and the groups run tasks and mirrors. Times are seconds or a timedelta. `Cluster`
-    lists the errors of all calls.
+    permits, `Streams` carries watches and subscriptions, `Schedules` runs jobs, and the groups run tasks and mirrors.
+    Times are seconds or a timedelta. `Cluster` lists the errors of all calls.
     """
 
     def __init__(self, calls: Calls, on_ephemeral_lost: Callable[[], object] | None) -> None:
         self._calls = calls
         self._claims = Claims(calls)
+        self._streams = PerLoop(lambda: Streams(calls))
+        self._publisher = PerLoop(lambda: Publisher(calls))
         self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
         self._task_failures = FailureCounts()
@@ -286,7 +295,7 @@ class AsyncCluster:
                     print(entry.value)
         """
         check_type(str, key=key, from_id="" if from_id is None else from_id)
-        return AsyncWatch(KeyWatch(self._calls, key, from_id).versions, self._calls, until)
+        return AsyncWatch(lambda streams: KeyWatch(streams, key, from_id), self._streams, until)
 
     def watch_prefix(self, prefix: str, *, cursor: str = "", until: asyncio.Event | None = None) -> AsyncWatch[Batch]:
         """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.
@@ -296,7 +305,7 @@ class AsyncCluster:
                 print(batch.entries)
         """
         check_type(str, prefix=prefix, cursor=cursor)
-        return AsyncWatch(PrefixWatch(self._calls, prefix, cursor).batches, self._calls, until)
+        return AsyncWatch(lambda streams: PrefixWatch(streams, prefix, cursor), self._streams, until)
 
     async def mirror(
         self,
@@ -318,13 +327,13 @@ class AsyncCluster:
         check_type(str, prefix=prefix)
         check_optional_callable(on_change=on_change, on_error=on_error)
         check_background(background, timeout=timeout)
-        callbacks = MirrorCallbacks(prefix, on_change, on_error)
+        streams, callbacks = self._streams.get(), MirrorCallbacks(prefix, on_change, on_error)
         if background:
             check_prefix_size(prefix)  # no node checks it before the return
-            return Mirror(self._calls, prefix, self._support, callbacks, in_background=True)
+            return Mirror(streams, prefix, self._support, callbacks, in_background=True)
         if timeout is None:
             timeout = max(FIRST_COPY_TIMEOUT, self._calls.timeout + 1)  # the second lets the watch's error come first
-        return await open_mirror(self._calls, prefix, self._support, callbacks, seconds_of("timeout", timeout))
+        return await open_mirror(streams, prefix, self._support, callbacks, seconds_of("timeout", timeout))
 
     @async_single_use
     async def lock(
@@ -522,6 +531,31 @@ class AsyncCluster:
                 return []  # in a request it would mean all members
         return await self._calls.call(collect_replies, request, "at_most_once", timeout)
 
+    async def publish(self, topic: str, data: bytes | str, *, timeout: Seconds | None = None) -> None:
+        """Sends a message to the topic's present subscribers. It returns when a node has it, and waits for no one.
+
+        The limits and errors are those of `Cluster.publish`. A canceled call may still be published.
+
+        Example:
+            await cluster.publish("rooms/7", "hello")
+        """
+        check_type(str, topic=topic)
+        await self._publisher.get().publish(topic, bytes_of(data), self._calls.timeout_of(timeout))
+
+    def subscribe(self, topic: str, *, until: asyncio.Event | None = None) -> AsyncWatch[TopicMessage]:
+        """Yields each later message of a topic, or a gap after it. `async with` waits for a node's confirmation.
+
+        The errors are those of `Cluster.subscribe`.
+
+        Example:
+            async with cluster.subscribe("rooms/7") as messages:
+                async for message in messages:
+                    print("some are missing" if message.gap else message.data)
+        """
+        check_type(str, topic=topic)
+        topic_size_of(topic)
+        return AsyncWatch(lambda streams: Subscription(streams, topic), self._streams, until)
+
     async def list_members(self, *, timeout: Seconds | None = None) -> builtins.list[Member]:
         """Returns the members that the called node knows, sorted by address.
 
@@ -539,7 +573,7 @@ class AsyncCluster:
         await self._calls.closed.wait()
 
     async def close(self) -> None:
-        """Ends tasks, schedules and watches, and releases locks, permits and ephemeral keys. Idempotent.
+        """Ends tasks, schedules, watches and subscriptions, and releases locks, permits and ephemeral keys. Idempotent.
 
         It sets `lost` for work under a lock or permit. That work has 5 seconds to end, or its claim is left to expire.
         Such work must therefore not await `close`.

@@ -12,15 +12,11 @@ from ._envelopes import END_OF_STREAM, envelope_of, take_envelope
 from ._errors import closed_error
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._queued_call import Outcome, QueuedCall
+from ._refusals import REFUSAL_CODES, is_proxy_page, is_refusal, read_whole
 from ._retry_rules import is_outcome_unknown
 from ._service import STREAM_TYPE, Service
 from ._timers import Timer
 from ._wire_errors import batched_error, connection_error, end_of_stream_error, interrupted_error, response_error
-
-_REFUSAL_CODES = ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
-"""Before a first result, these errors concern the batch, not its calls. The calls then go singly."""
-_REFUSAL_STATUSES = frozenset({*range(300, 499), 501}) - {408, 429}
-"""HTTP statuses with which a proxy declines a request, without starting it."""
 
 
 class BatchRequest:
@@ -101,21 +97,18 @@ class BatchRequest:
         error = end_of_stream_error(self._service.address, message)
         if self._has_started and not is_outcome_unknown(error):
             error = interrupted_error(self._service.address, error)
-        if error.code in _REFUSAL_CODES:
+        if error.code in REFUSAL_CODES:
             self._send_singly()
         else:
             self._finish_all(error)
 
     async def _read_failure(self, response: pyqwest.Response) -> None:
-        body = b"".join([bytes(chunk) async for chunk in response.content])
-        whole = pyqwest.FullResponse(response.status, response.headers, body, response.trailers)
+        whole = await read_whole(response)
         error = response_error(self._service.address, whole)
-        is_from_node = b"hedgerow.v1.ErrorDetail" in body
-        if error.code in _REFUSAL_CODES or (response.status in _REFUSAL_STATUSES and not is_from_node):
+        if is_refusal(whole, error):
             self._send_singly()
             return
-        # A proxy that answers an unknown path with a web page would fail each later batch too.
-        if response.status in (200, 500):
+        if is_proxy_page(whole):
             self._on_unsupported()
         self._finish_all(error)
 

@@ -1,10 +1,10 @@
 """Repeats failed calls, and moves to the next address."""
 
 import asyncio
-import weakref
-from collections.abc import Awaitable, Sequence
+import contextvars
+from collections.abc import Awaitable, Coroutine, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, Protocol, cast
+from typing import Any, Generic, cast
 
 from protobuf.wkt import Timestamp
 
@@ -53,10 +53,6 @@ CLOSE_POLL = 0.01
 """Seconds between two checks of a closing client. It polls, so the end of each call or claim needs no notification."""
 
 
-class StreamReader(Protocol):
-    async def _close_stream(self) -> None: ...
-
-
 @dataclass(eq=False, slots=True)
 class _Call(Generic[Request, Response]):
     """One call, across its attempts."""
@@ -86,15 +82,13 @@ class Calls:
         self.timeout = seconds_of("timeout", timeout, maximum=MAX_DURATION)
         self.closed = Signal()
         self.blocks = BlockMeter()
-        self.watches = weakref.WeakSet[StreamReader]()
-        """Open watches. `close` must end them, since a watch notices `closed` only during a read."""
-        self.is_watch_limit_logged = False
-        """Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning."""
         self.connection = connections[0]
         """The current address."""
+        self.in_progress: set[object] = set()
+        """The calls for which `close` waits."""
         self._connections = connections
         self._log_time = LogTime()
-        self._in_progress: set[object] = set()
+        self._tasks: set[asyncio.Task[None]] = set()
 
     async def call(
         self,
@@ -125,7 +119,7 @@ class Calls:
         loop = loop_thread.loop_for_blocking()
         if loop is None or idempotency == "at_most_once" or call.needs_valid_until:
             return loop_thread.run(self._complete(call))
-        self._in_progress.add(call)
+        self.in_progress.add(call)
         try:
             self.closed.raise_if_set()
             try:
@@ -135,7 +129,16 @@ class Calls:
                     raise
             return loop_thread.run(self._complete(call))
         finally:
-            self._in_progress.discard(call)
+            self.in_progress.discard(call)
+
+    def start_task(
+        self, work: Coroutine[Any, Any, None], context: contextvars.Context | None = None
+    ) -> asyncio.Task[None]:
+        """Starts a task that sends requests for others. `close` ends it before the connections."""
+        task = asyncio.create_task(work, context=context)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
 
     def has_called(self) -> bool:
         return any(connection.has_called for connection in self._connections)
@@ -174,13 +177,21 @@ class Calls:
 
     async def close(self) -> None:
         deadline = now() + _DRAIN_TIMEOUT
-        while self._in_progress and now() < deadline:
+        while self.in_progress and now() < deadline:
             await sleep(CLOSE_POLL)
         self.closed.abort(closed_error())
         self.blocks.stop()
-        await asyncio.gather(*(watch._close_stream() for watch in self.watches))
+        await self._end_tasks()
         for connection in self._connections:
             await connection.close()
+
+    async def _end_tasks(self) -> None:
+        loop = asyncio.get_running_loop()
+        if tasks := [task for task in list(self._tasks) if task.get_loop() is loop]:
+            for task in tasks:
+                if not task.cancelling():
+                    task.cancel()
+            await asyncio.wait(tasks)
 
     def _new_call(
         self,
@@ -194,7 +205,7 @@ class Calls:
 
     async def _complete(self, call: _Call[Request, Response]) -> Response:
         """Makes the call's remaining attempts."""
-        self._in_progress.add(call)
+        self.in_progress.add(call)
         try:
             self.closed.raise_if_set()
             while True:
@@ -209,7 +220,7 @@ class Calls:
                     if not self._plan_retry(call, error):
                         raise
         finally:
-            self._in_progress.discard(call)
+            self.in_progress.discard(call)
 
     def _attempt_blocking(self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop) -> Response:
         connection, sent_at, timeout = self.connection, now(), min(self._next_timeout(call), _MAX_BLOCKING_ATTEMPT)
@@ -254,9 +265,7 @@ class Calls:
         if error.code == "expired" and call.is_write and not call.had_unknown_outcome:
             return self._plan_new_valid_until(call)
         pause = self.retry_delay(error, call.failures)
-        # An attempt with almost no time would only replace this error by a timeout.
-        has_time = now() + pause + max(_MIN_RETRY, min(pause, _MIN_RETRY_AFTER_PAUSE)) < call.deadline
-        if has_time and may_repeat(error, call.idempotency):
+        if has_time_for_retry(pause, call.deadline) and may_repeat(error, call.idempotency):
             call.had_unknown_outcome |= call.idempotency == "idempotent" and is_outcome_unknown(error)
             call.failures, call.pause = call.failures + 1, pause
             return True
@@ -284,6 +293,11 @@ class Calls:
             if is_transient(error):
                 raise
         return self._log_time.valid_until()
+
+
+def has_time_for_retry(pause: float, deadline: float) -> bool:
+    """An attempt with almost no time would only replace the last error by a timeout."""
+    return now() + pause + max(_MIN_RETRY, min(pause, _MIN_RETRY_AFTER_PAUSE)) < deadline
 
 
 def _conditions_of(request: object) -> dict[str, str]:

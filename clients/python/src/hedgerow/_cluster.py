@@ -12,6 +12,7 @@ from zoneinfo import ZoneInfo
 
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
+from ._async_watch import AsyncWatch
 from ._claims import DEFAULT_LEASE
 from ._close_on_signal import ClosingClient, add_blocking_client, remove_client
 from ._connection import File, Method, Token
@@ -22,6 +23,7 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._loop_thread import LoopThread, call_in_thread, check_blocking
 from ._mirror import Mirror
 from ._pages import extend_history, history_request, pages
+from ._resumed_stream import Item
 from ._service import Request, Response, Service
 from ._signal import Signal
 from ._single_use import single_use
@@ -39,12 +41,12 @@ from ._types import (
     Run,
     RunInfo,
     ScheduleInfo,
+    TopicMessage,
     Updated,
     Value,
     Written,
 )
 from ._updates import Update
-from ._watches import AsyncWatch, Item
 from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
 _Argument = TypeVar("_Argument")
@@ -77,8 +79,9 @@ def connect(
         ca_file: PEM file of the authority of the nodes' certificates. Default: the system's authorities.
         cert_file: PEM certificate for a proxy that asks for one, with its `key_file`.
         on_ephemeral_lost: Called when the client's ephemeral keys are lost: put them again.
-        share_requests: Whether concurrent reads, writes, acquisitions and releases share HTTP requests. Each call keeps
-            its own timeout and result. With False, a proxy sees each call as its own method.
+        share_requests: Whether concurrent reads, writes, acquisitions and releases share HTTP requests, and watches,
+            mirrors and subscriptions one stream. Each call keeps its own timeout and result. With False, a proxy sees
+            each call as its own method.
         close_on_signal: Closes the client at SIGTERM and Ctrl-C, and prints no stack trace for the calls that this
             interrupts. A program that still runs a second after the close gets `SystemExit`. If that or an interrupted
             call ends the program, its status is 128 plus the signal's number. A second signal, or 8 seconds and the
@@ -601,6 +604,33 @@ class Cluster:
             self._async.broadcast(data, only_send_to=only_send_to, skip_self=skip_self, timeout=timeout)
         )
 
+    def publish(self, topic: str, data: bytes | str, *, timeout: Seconds | None = None) -> None:
+        """Sends a message to the topic's present subscribers. It returns when a node has it, and waits for no one.
+
+        No node stores the message. Subscribers get one client's messages in their order. A topic has 1 to 1,024 bytes,
+        and `data` at most 256 KiB: otherwise it raises `invalid_argument` or `too_large`. It raises `overloaded` if the
+        client's earlier messages fill its queue of 16 MiB, or hold up this one until its timeout. A node before 0.6.0
+        gives `not_supported`. After `timeout`, `outcome_unknown` and `stopped` the message may have been published.
+
+        Example:
+            cluster.publish("rooms/7", "hello")
+        """
+        self._loop.run(self._async.publish(topic, data, timeout=timeout))
+
+    def subscribe(self, topic: str, *, until: threading.Event | None = None) -> Watch[TopicMessage]:
+        """Yields each later message of a topic, or a gap after it. It returns when a node has confirmed that.
+
+        Load your state after the call, and again at each gap. A gap follows an outage, and 4 MiB of unread messages.
+        Until the confirmation it fails like a read, with `not_supported` at a node before 0.6.0, and with `canceled`
+        if `until` is set. Afterwards it outlasts any outage.
+
+        Example:
+            with cluster.subscribe("rooms/7") as messages:
+                for message in messages:
+                    print("some are missing" if message.gap else message.data)
+        """
+        return Watch(self._loop, self._async.subscribe(topic, until=cast(Any, until)))
+
     def list_members(self, *, timeout: Seconds | None = None) -> builtins.list[Member]:
         """Returns the members that the called node knows, sorted by address.
 
@@ -619,7 +649,7 @@ class Cluster:
         self._closed.wait()
 
     def close(self) -> None:
-        """Ends tasks, schedules and watches, and releases locks, permits and ephemeral keys. Idempotent.
+        """Ends tasks, schedules, watches and subscriptions, and releases locks, permits and ephemeral keys. Idempotent.
 
         The end of the `with` block, or of the program, does the same. It sets `lost` for work under a lock or permit.
         That work has 5 seconds to end, or its claim is left to expire. Called inside such work, or in a signal handler

@@ -28,7 +28,7 @@ _Result_co = TypeVar("_Result_co", covariant=True)
 File = str | os.PathLike[str]
 Token = str | Callable[[], str | None] | None
 
-_STREAM_IDLE_TIMEOUT = 12
+STREAM_IDLE_TIMEOUT = 12
 """Seconds without a message after which a stream counts as broken. Heartbeats come every 8."""
 
 
@@ -64,7 +64,7 @@ class Connection:
         self._token = token
         self._fixed_headers = {} if callable(token) else _headers_of(token)
         self._attachment_headers: dict[str, str] = {}
-        self._shares_requests = share_requests
+        self.shares_requests = share_requests
         self._shared: SharedRequests | None = None
         ca = _pem_of("ca_file", ca_file, "CERTIFICATE")
         self._options: dict[str, Any] = {
@@ -87,12 +87,12 @@ class Connection:
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float, closed: Signal
     ) -> Response:
         """Makes one attempt on the running loop. `closed` interrupts it."""
-        service, headers = self._open(), self.headers()
+        service, headers = self.service(), self.headers()
 
         async def send_alone(timeout: float) -> Response:
             try:
                 async with interrupted_by(closed, timeout + grace_of(timeout)):
-                    return await method(service, request, headers=_with_timeout(headers, timeout), timeout_ms=None)
+                    return await method(service, request, headers=with_timeout(headers, timeout), timeout_ms=None)
             except TimeoutError as error:
                 raise connection_error(self.address, error) from None
 
@@ -107,12 +107,12 @@ class Connection:
         loop: asyncio.AbstractEventLoop,
     ) -> Response:
         """Makes one attempt on the calling thread. If the attempt joins a batch, `loop` sends that."""
-        service, headers = self._open(), self.headers()
+        service, headers = self.service(), self.headers()
         blocking_method: Callable[..., Response] = getattr(service.blocking, method.__name__)
 
         def send_alone(timeout: float) -> Response:
             timeout_ms = math.ceil((timeout + grace_of(timeout)) * 1000)
-            return blocking_method(request, headers=_with_timeout(headers, timeout), timeout_ms=timeout_ms)
+            return blocking_method(request, headers=with_timeout(headers, timeout), timeout_ms=timeout_ms)
 
         shared = self._shared_requests(service, loop)
         return send_alone(timeout) if shared is None else shared.call_blocking(request, headers, timeout, send_alone)
@@ -129,10 +129,10 @@ class Connection:
         method: Method[Request, AsyncIterator[Response]],
         request: Request,
         first_timeout: float | None,
-        idle_timeout: float = _STREAM_IDLE_TIMEOUT,
+        idle_timeout: float = STREAM_IDLE_TIMEOUT,
     ) -> AsyncGenerator[Response, None]:
         """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
-        responses = method(self._open(), request, headers=self.headers(), timeout_ms=None)
+        responses = method(self.service(), request, headers=self.headers(), timeout_ms=None)
         timeout = first_timeout or idle_timeout
         try:
             while (response := await self._await_stream(anext(responses, None), timeout)) is not None:
@@ -140,11 +140,11 @@ class Connection:
                 yield response
         finally:
             if isinstance(responses, AsyncGenerator):
-                await self._await_stream(responses.aclose(), _STREAM_IDLE_TIMEOUT)
+                await self._await_stream(responses.aclose(), STREAM_IDLE_TIMEOUT)
         raise HedgerowError("outcome_unknown", f"{self.address} ended the stream")
 
     async def close(self) -> None:
-        self._shares_requests = False
+        self.shares_requests = False
         if self._shared is not None and self._shared.loop is asyncio.get_running_loop():
             await self._shared.close()
         if self._service is not None:
@@ -154,7 +154,7 @@ class Connection:
     def has_called(self) -> bool:
         return self._service is not None
 
-    def _open(self) -> Service:
+    def service(self) -> Service:
         """The first call creates the transport, since a fork would lose the threads that it starts."""
         check_process()
         if self._service is None:
@@ -163,7 +163,7 @@ class Connection:
 
     def _shared_requests(self, service: Service, loop: asyncio.AbstractEventLoop) -> SharedRequests | None:
         """Returns None if the call must go alone. The queues belong to one loop, until that loop is closed."""
-        if not self._shares_requests:
+        if not self.shares_requests:
             return None
         if self._shared is None or (self._shared.loop is not loop and self._shared.loop.is_closed()):
             self._shared = SharedRequests(service, loop)
@@ -190,7 +190,7 @@ class Connection:
             raise connection_error(self.address, error) from None
 
 
-def _with_timeout(headers: Mapping[str, str], timeout: float) -> dict[str, str]:
+def with_timeout(headers: Mapping[str, str], timeout: float) -> dict[str, str]:
     return {**headers, "connect-timeout-ms": str(math.ceil(timeout * 1000))}
 
 

@@ -4,10 +4,9 @@ import asyncio
 import math
 import threading
 from collections.abc import ItemsView, Iterator, Mapping, ValuesView
-from contextlib import aclosing, suppress
+from contextlib import suppress
 from typing import Self
 
-from ._calls import Calls
 from ._clock import backoff, now
 from ._errors import HedgerowError
 from ._fork import check_process
@@ -15,6 +14,7 @@ from ._freshness import MAX_LAG
 from ._log import logger
 from ._mirror_callbacks import MirrorCallbacks
 from ._signal import Signal, interrupted_by
+from ._streams import Streams
 from ._tasks import BackgroundGroup
 from ._timers import Timer, sleep, time_limit
 from ._types import Entry, MirrorChange
@@ -33,7 +33,7 @@ class Mirror(Mapping[str, Entry]):
 
     def __init__(
         self,
-        calls: Calls,
+        streams: Streams,
         prefix: str,
         group: BackgroundGroup,
         callbacks: MirrorCallbacks,
@@ -49,7 +49,7 @@ class Mirror(Mapping[str, Entry]):
         self._fresh_until = math.inf
         """Time at which the copy is too old, unless another batch is synced."""
         self._lag_timer: Timer | None = None
-        self._calls = calls
+        self._streams = streams
         self._prefix = prefix
         self._entries: dict[str, Entry] = {}
         self._lock = threading.Lock()  # no reader sees half a transaction
@@ -146,9 +146,11 @@ class Mirror(Mapping[str, Entry]):
         """Watches without a cursor. The first synced state replaces all entries."""
         changes: dict[str, Entry] = {}
         is_first = True
-        watch = PrefixWatch(self._calls, self._prefix, "", timed=True, is_established=self._in_background)
-        async with aclosing(await watch.batches()) as batches:
-            async for batch in batches:
+        watch = PrefixWatch(self._streams, self._prefix, "", timed=True, is_established=self._in_background)
+        try:
+            while True:
+                while (batch := watch.take()) is None:
+                    await watch.wait()
                 for entry in batch.entries:  # at most one change for each key
                     if entry.deleted and entry.key not in self._entries:
                         changes.pop(entry.key, None)
@@ -162,6 +164,8 @@ class Mirror(Mapping[str, Entry]):
                     changes, is_first = {}, False
                 elif now() + MAX_LAG < self._fresh_until < math.inf:
                     self._set_fresh_until(now() + MAX_LAG)
+        finally:
+            watch.suspend()
 
     def _apply(self, changes: Mapping[str, Entry], *, replace: bool) -> None:
         if self._is_open and self._callbacks.wants_changes:
@@ -191,11 +195,11 @@ class Mirror(Mapping[str, Entry]):
             self._lag_timer.cancel()
         if time < math.inf:
             self._lag_timer = Timer(time - now(), lambda: self._fail(self._lag_error()))
-            self._calls.blocks.watch(time)
+            self._streams.calls.blocks.watch(time)
 
     def _lag_error(self) -> HedgerowError:
         problem = f"the copy of {self._prefix!r} may be more than {MAX_LAG} s old"
-        blocked = self._calls.blocks.blocked_error(self._fresh_until - MAX_LAG, "unavailable", problem)
+        blocked = self._streams.calls.blocks.blocked_error(self._fresh_until - MAX_LAG, "unavailable", problem)
         fix = "check the node and the network, or write less to the prefix"
         return blocked or HedgerowError("unavailable", f"{problem}: {fix}")
 
@@ -224,10 +228,10 @@ def _differences(
 
 
 async def open_mirror(
-    calls: Calls, prefix: str, group: BackgroundGroup, callbacks: MirrorCallbacks, timeout: float
+    streams: Streams, prefix: str, group: BackgroundGroup, callbacks: MirrorCallbacks, timeout: float
 ) -> Mirror:
     """Returns the mirror when it is synced."""
-    mirror = Mirror(calls, prefix, group, callbacks)
+    mirror = Mirror(streams, prefix, group, callbacks)
     try:
         async with time_limit(timeout):
             await mirror._opened

@@ -37,6 +37,14 @@ def missing_call_error(address: str, message: str) -> HedgerowError | None:
     return HedgerowError("not_supported", f"{address} lacks this call ({message}): {fix}")
 
 
+def missing_topics_error(address: str, error: HedgerowError) -> HedgerowError | None:
+    """Recognizes an older node's response to Publish or Subscribe. It says `forbidden` to a read-only token."""
+    is_unknown_path = error.code == "forbidden" and "HedgerowService/Subscribe " in error.message
+    if error.code != "not_supported" and not is_unknown_path:
+        return None
+    return HedgerowError("not_supported", f"{address} has no topics, which need release 0.6.0: update the nodes")
+
+
 class HoldSupport:
     """Whether the nodes tell two callers with one owner apart, by the field `hold`.
 

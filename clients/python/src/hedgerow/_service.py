@@ -1,6 +1,6 @@
 """The generated clients. A unary call is a plain POST, which saves a third of its processor time."""
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Mapping
 from contextlib import AbstractAsyncContextManager
 from typing import Any, TypeVar, cast
 
@@ -42,12 +42,19 @@ class Service(HedgerowServiceClient):
         use_get: bool = False,
     ) -> Response:
         """Ignores `timeout_ms`: the caller ends a late call by cancellation."""
-        url, content = f"{self.address}/{method.service_name}/{method.name}", encode(cast("Message[Any]", request))
+        content = encode(cast("Message[Any]", request))
         try:
-            response = await self._http.post(url, {**_UNARY_HEADERS, **(headers or {})}, content)
+            response = await self.post(method.name, headers or {}, content)
         except Exception as error:
             raise connection_error(self.address, error) from None
         return _decode(self.address, method.output, response)
+
+    def post(
+        self, method: str, headers: Headers | Mapping[str, str], content: bytes
+    ) -> Awaitable[pyqwest.FullResponse]:
+        """Makes a unary call, whose response the caller judges."""
+        url = f"{self.address}/hedgerow.v1.HedgerowService/{method}"
+        return self._http.post(url, {**_UNARY_HEADERS, **headers}, content)
 
     def post_stream(
         self, method: str, headers: Mapping[str, str], content: bytes
@@ -98,9 +105,13 @@ def encode(request: "Message[Any]") -> bytes:
         raise encoding_error(error) from None
 
 
+def is_success(response: pyqwest.FullResponse) -> bool:
+    return response.status == 200 and response.headers.get("content-type") == _PROTO
+
+
 def _decode(address: str, kind: type[Response], response: pyqwest.FullResponse) -> Response:
     """Returns the message of a unary call's response, or raises its error."""
-    if response.status != 200 or response.headers.get("content-type") != _PROTO:
+    if not is_success(response):
         raise response_error(address, response)
     try:
         return cast(Response, cast("type[Message[Any]]", kind).from_binary(response.content))

@@ -9,8 +9,8 @@ from typing import Any
 
 from ._clock import now
 from ._errors import HedgerowError
-from ._timers import Timer, time_limit
-from ._waiting_threads import POLL_INTERVAL, ExpiryCheck, Waiter, waiting_threads
+from ._timers import time_limit
+from ._waiting_threads import ExpiryCheck, Waiter, waiting_threads
 
 
 class _ThreadState(threading.local):
@@ -158,26 +158,6 @@ def any_signal(*sources: Signal) -> Iterator[Signal]:
         for source in sources:
             stack.enter_context(source.listening(follow))
         yield signal
-
-
-@contextmanager
-def polling(signal: Signal) -> Iterator[None]:
-    """Polls the signal during the block, to notify its listeners of a reason that only its `poll` returns."""
-
-    timer: Timer
-
-    def check() -> None:
-        nonlocal timer
-        if reason := signal.reason:
-            signal.abort(reason)
-        else:
-            timer = Timer(POLL_INTERVAL, check)
-
-    timer = Timer(POLL_INTERVAL, check)
-    try:
-        yield
-    finally:
-        timer.cancel()
 
 
 class interrupted_by:  # noqa: N801

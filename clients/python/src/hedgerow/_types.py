@@ -134,6 +134,16 @@ class MirrorChange:
 
 
 @dataclass(frozen=True, slots=True)
+class TopicMessage:
+    """An element of a subscription: a message, or a gap."""
+
+    gap: bool
+    """Whether messages may be missing here. Load the state again, or drop the cache."""
+    data: bytes
+    """Empty for a gap."""
+
+
+@dataclass(frozen=True, slots=True)
 class Reply:
     """One member's response to a broadcast."""
 

@@ -59,7 +59,7 @@ def end_of_stream_error(address: str, message: bytes) -> HedgerowError:
     return interrupted_error(address, cause)
 
 
-def batched_error(address: str, error: pb.BatchedError) -> HedgerowError:
+def batched_error(address: str, error: pb.BatchedError | pb.FeedFailure) -> HedgerowError:
     return _node_error(address, error.message, error.detail) or interrupted_error(address, error.message)
 
 

@@ -1,0 +1,85 @@
+"""The reads with which the watches of keys find their positions."""
+
+import asyncio
+from collections import deque
+from collections.abc import Mapping
+
+from ._calls import Calls
+from ._errors import HedgerowError
+from ._from_wire import entry_of
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._retry_rules import is_transient
+from ._service import Service
+from ._types import Entry
+
+NO_APPEND_ID = "-"
+"""Id of the version that `no_append` overwrites. No stream can start after it."""
+
+_WAVE = 256
+"""Number of waiting reads that start together. They fill one batch."""
+_MAX_IN_PROGRESS = 2 * _WAVE
+"""The node works on one batch while the next travels. Each further batch would open a connection."""
+_MAX_ALONE = 4
+"""Maximum reads in requests of their own. No batch carries a large value, or two versions."""
+
+
+class PositionReads:
+    """Thousands of watches may start at once. Their reads wait here, and the timeout of each begins with its turn."""
+
+    def __init__(self, calls: Calls) -> None:
+        self._calls = calls
+        self._in_progress = 0
+        self._successes = 0
+        self._alone = asyncio.Semaphore(_MAX_ALONE)
+        self._waiters: deque[asyncio.Future[HedgerowError | None]] = deque()
+
+    async def read_newest(self, key: str) -> list[Entry]:
+        """Returns the newest version. If that is from `no_append`, the newest appended version follows it."""
+        await self._wait_for_turn()
+        successes = self._successes
+        try:
+            response = await self._calls.call(self._get_alone, pb.GetRequest(key=key, limit=1), "read")
+            if response.entries and response.entries[0].id == NO_APPEND_ID:
+                response = await self._calls.call(self._get_alone, pb.GetRequest(key=key, limit=2), "read")
+            self._successes += 1
+        except HedgerowError as error:
+            if is_transient(error) and self._successes == successes:
+                self._fail_waiters(error)
+            raise
+        finally:
+            self._end_turn()
+        return [entry_of(entry) for entry in response.entries]
+
+    async def _get_alone(
+        self, service: Service, request: pb.GetRequest, /, *, headers: Mapping[str, str], timeout_ms: int | None
+    ) -> pb.GetResponse:
+        async with self._alone:
+            return await service.get(request, headers=headers, timeout_ms=timeout_ms)
+
+    async def _wait_for_turn(self) -> None:
+        if self._in_progress < _MAX_IN_PROGRESS and not self._waiters:
+            self._in_progress += 1
+            return
+        self._waiters.append(waiter := asyncio.get_running_loop().create_future())
+        try:
+            error = await waiter
+        except asyncio.CancelledError:
+            if not waiter.cancelled() and waiter.result() is None:  # its turn had come
+                self._end_turn()
+            raise
+        if error is not None:
+            raise error.copy()
+
+    def _end_turn(self) -> None:
+        self._in_progress -= 1
+        if self._in_progress <= _MAX_IN_PROGRESS - _WAVE:
+            while self._waiters and self._in_progress < _MAX_IN_PROGRESS:
+                if not (waiter := self._waiters.popleft()).done():
+                    self._in_progress += 1
+                    waiter.set_result(None)
+
+    def _fail_waiters(self, error: HedgerowError) -> None:
+        """No read has succeeded for a whole timeout. Otherwise each wave would wait that long again."""
+        while self._waiters:
+            if not (waiter := self._waiters.popleft()).done():
+                waiter.set_result(error)

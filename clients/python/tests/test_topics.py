@@ -1,0 +1,98 @@
+"""Topics at a real node."""
+
+import asyncio
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from attached import attach, attach_node, eventually
+from nodes import Node, connect_async, program, raises
+from streaming_proxy import streaming_proxy
+
+from hedgerow import Cluster, TopicMessage
+from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
+
+pytestmark = pytest.mark.usefixtures("long_stream_silence")
+
+
+def test_a_subscriber_gets_the_messages_of_each_thread_in_their_order(cluster: Cluster, other: Cluster) -> None:
+    def publish(thread: int) -> None:
+        for number in range(20):
+            other.publish("threads", bytes([thread, number]))
+
+    with cluster.subscribe("threads") as messages, ThreadPoolExecutor(8) as pool:
+        list(pool.map(publish, range(8)))
+        received = [next(messages).data for _ in range(160)]
+    assert sorted(received, key=lambda data: data[0]) == [bytes([t, n]) for t in range(8) for n in range(20)]
+
+
+def test_an_attached_process_publishes_and_subscribes_until_it_closes(tmp_path: Path) -> None:
+    with attach_node(tmp_path) as server, attach(server.url) as node:
+        messages = node.subscribe("attached")
+        node.publish("attached", "é")
+        assert next(messages) == TopicMessage(gap=False, data="é".encode())
+        node.close()
+        for call in (lambda: next(messages), lambda: node.publish("attached", "x"), lambda: node.subscribe("attached")):
+            with raises("stopped"):
+                call()
+
+
+def test_an_until_that_is_set_before_the_confirmation_fails_the_call(cluster: Cluster) -> None:
+    (stop := threading.Event()).set()
+    with raises("canceled", "before a node confirmed"):
+        cluster.subscribe("until", until=stop)
+
+
+def test_a_canceled_publish_is_not_sent_from_the_queue_and_aborts_no_request(node: Node) -> None:
+    async def main() -> None:
+        async with connect_async(proxy.url) as cluster:
+            proxy.held.add("Publish")
+            in_flight = asyncio.create_task(cluster.publish("canceled", "in flight"))
+            await eventually(lambda: proxy.requests)
+            queued = [asyncio.create_task(cluster.publish("canceled", data)) for data in ("canceled", "kept")]
+            await asyncio.sleep(0)
+            in_flight.cancel()
+            queued[0].cancel()
+            proxy.held.clear()
+            await queued[1]
+        assert asyncio.all_tasks() == {asyncio.current_task()}
+
+    with streaming_proxy(node) as proxy:
+        asyncio.run(main())
+    requests = [pb.PublishRequest.from_binary(body) for body in proxy.bodies_of("Publish")]
+    assert [(each.sequence, [m.data for m in each.messages]) for each in requests] == [
+        (1, [b"in flight"]),
+        (2, [b"kept"]),
+    ]
+
+
+def test_each_forked_child_is_a_publisher_of_its_own_unless_its_parent_has_called(node: Node) -> None:
+    source = """
+import os, sys, warnings, hedgerow
+warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
+cluster = hedgerow.connect(sys.argv[1], timeout=600)
+for _ in range(2):
+    if os.fork() == 0:
+        cluster.publish("fork", "child")
+        sys.exit()
+    assert os.wait()[1] == 0
+messages = cluster.subscribe("late-fork")
+if os.fork() == 0:
+    warnings.simplefilter("ignore", ResourceWarning)  # for the parent's loop
+    for call in (lambda: cluster.publish("fork", "late"), lambda: next(messages)):
+        try:
+            call()
+        except RuntimeError as error:
+            print("first call after the fork" in str(error))
+    del messages
+    sys.exit()
+assert os.wait()[1] == 0
+cluster.publish("late-fork", "parent")
+print(next(messages).data)
+"""
+    with streaming_proxy(node) as proxy, program(sys.executable, source, proxy.url) as child:
+        assert child.end() == (0, "True\nTrue\nb'parent'\n")
+    requests = [pb.PublishRequest.from_binary(body) for body in proxy.bodies_of("Publish")]
+    assert len({each.publisher for each in requests}) == len(requests) == 3

@@ -48,7 +48,7 @@ async function documented(): Promise<string[][]> {
 test("docs/reference/metrics.md lists exactly the exposed metrics; the library's text lacks those of the process", async () => {
   await using real = await RealNode.start(undefined, STALL_PROOF);
   real.node.schedule("report", "30 2 * * *", () => {});
-  await until("the schedule has metrics", async () => (await page(real)).includes("report"));
+  await until("the schedule has metrics", async () => (await page(real)).includes('"report"'));
   const exposed = [...parseExposition(await page(real))];
   const { url } = await serve(await testFolder(), ["--attach"]);
   const withAttach = parseExposition(await (await fetch(`${url}/metrics`)).text());

@@ -85,7 +85,7 @@ function topicMetrics({ stats, unreachableMembers }: Topics): Family[] {
     gauge hedgerow_topic_subscriptions ${stats.subscriptions}
       Subscriptions at this node; those of one client to one topic count once.
     counter hedgerow_topic_gaps_total ${by("cause", stats.gaps)}
-      Gaps that this node reported, counted for each subscription.
+      Gaps for subscriptions at this node, counted for each of them.
     gauge hedgerow_topic_unreachable_members ${unreachableMembers}
       Members whose messages do not reach this node now; 0 without subscriptions.`;
 }

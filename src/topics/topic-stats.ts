@@ -1,4 +1,4 @@
-/** The values of the label `cause`. docs/reference/metrics.md explains them. */
+/** The values of the label `cause`. docs/reference/guarantees.md explains them. */
 export type GapCause = "unreachable" | "member_lost" | "overrun" | "order" | "slow_subscriber";
 
 /** The counters of a node's topics. */

@@ -23,6 +23,11 @@ import { MESSAGE_LIMIT_RANGE } from "../../../src/rpc/limits.ts";
 import { permitTiming } from "../../../src/semaphore/timing.ts";
 import { DEFAULT_EXPIRY_MS, MIN_EXPIRY_MS } from "../../../src/spill/limits.ts";
 import { RESERVED_PREFIXES } from "../../../src/store/reserved-names.ts";
+import { MAX_UNREAD_TOPIC_BYTES } from "../../../src/topics/buffered-subscription.ts";
+import { FIRST_WAIT_MS } from "../../../src/topics/followed-rings.ts";
+import { HOLD_MS, MAX_HELD_BYTES } from "../../../src/topics/publisher-order.ts";
+import { queuedBytes } from "../../../src/topics/subscribers.ts";
+import { RING_AGE_MS, RING_BYTES } from "../../../src/topics/topic-ring.ts";
 import { ROOT } from "./manual.ts";
 
 const PAGE = readFileSync(join(ROOT, "docs/reference/limits.md"), "utf8");
@@ -67,6 +72,13 @@ test.each<[what: string, numbers: number[]]>([
   ["items of one `ChangeFeed`", [MAX_ADDED_ITEMS, MAX_REMOVED_ITEMS]],
   ["messages of topics that wait in one stream", [MAX_UNSENT_TOPIC_BYTES, queuedBytes()]],
   ["time that a feed stays without items", [EMPTY_FEED_MS]],
+  ["name of a topic", [limits.MAX_NAME_BYTES]],
+  ["message of a topic", [limits.MAX_TOPIC_MESSAGE_BYTES]],
+  ["one `Publish` request", [limits.MAX_PUBLISH_MESSAGES, limits.MAX_PUBLISH_BYTES]],
+  ["messages that a node keeps for other nodes", [RING_BYTES, RING_AGE_MS]],
+  ["unread messages of a subscription", [MAX_UNREAD_TOPIC_BYTES, queuedBytes()]],
+  ["requests that wait for their predecessors", [MAX_HELD_BYTES, HOLD_MS]],
+  ["wait of a node's first subscription for members", [FIRST_WAIT_MS]],
   ["calls that run at once", [CALL_BOUNDS.running, CALL_BOUNDS.runningBytes]],
   ["calls that wait", [CALL_BOUNDS.waiting, CALL_BOUNDS.waitingBytes]],
   ["handlers that run at one owner", [DEFAULT_LIMITS.maxCalls]],

@@ -8,10 +8,10 @@ export type ClientSources = ReadonlyMap<string, string>;
 
 const ROOT = join(import.meta.dir, "../..");
 
-const FILES: Readonly<Record<Language, string>> = {
-  typescript: "src/{api,client,portable}/**/*.ts",
-  python: "clients/python/src/hedgerow/**/*.py",
-  go: "clients/go/*.go",
+const FILES: Readonly<Record<Language, readonly string[]>> = {
+  typescript: ["src/{api,client,portable}/**/*.ts", "src/limits.ts"],
+  python: ["clients/python/src/hedgerow/**/*.py"],
+  go: ["clients/go/*.go"],
 };
 
 const COMMENTS: Readonly<Record<Language, RegExp>> = {
@@ -28,7 +28,7 @@ const GO_UNITS_MS: Readonly<Record<string, number>> = {
 
 /** The client's own code, without tests, generated code and comments. */
 export function clientSources(language: Language): ClientSources {
-  const paths = [...new Bun.Glob(FILES[language]).scanSync(ROOT)];
+  const paths = FILES[language].flatMap((glob) => [...new Bun.Glob(glob).scanSync(ROOT)]);
   const codeOf = (path: string) =>
     readFileSync(join(ROOT, path), "utf8").replace(COMMENTS[language], "");
   const own = paths.filter((path) => !/_test\.go$|\/_gen\//.test(path));

@@ -26,7 +26,6 @@ import { RESERVED_PREFIXES } from "../../../src/store/reserved-names.ts";
 import { MAX_UNREAD_TOPIC_BYTES } from "../../../src/topics/buffered-subscription.ts";
 import { FIRST_WAIT_MS } from "../../../src/topics/followed-rings.ts";
 import { HOLD_MS, MAX_HELD_BYTES } from "../../../src/topics/publisher-order.ts";
-import { queuedBytes } from "../../../src/topics/subscribers.ts";
 import { RING_AGE_MS, RING_BYTES } from "../../../src/topics/topic-ring.ts";
 import { ROOT } from "./manual.ts";
 

@@ -86,11 +86,11 @@ func (a *addressFeeds) fail(f *feed, end feedEnd, failure *Error) {
 		return
 	}
 	items, now := len(f.items), time.Now()
-	isRefused := end != feedBroken && failure.refusesSharing()
 	if end == feedChangeFailed {
 		a.failedChanges++
 	}
-	fallsBack := isRefused || (end != feedBroken && failure.isWebPage()) || a.failedChanges >= maxFailedChanges
+	isRefused := (end != feedBroken && failure.refusesSharing()) || a.failedChanges >= maxFailedChanges
+	fallsBack := isRefused || (end != feedBroken && failure.isWebPage())
 	logsFallback := fallsBack && !now.Before(a.refusedUntil)
 	if fallsBack {
 		a.refusedUntil, a.failedChanges = now.Add(refusalTime), 0

@@ -135,6 +135,12 @@ func TestCallsCanceledAtAnyMomentLeaveNoClaimAndNothingInMemory(t *testing.T) {
 			for range client.WatchPrefix(ctx, name, "") {
 			}
 		},
+		"publish": func(ctx context.Context, name string) { client.Publish(ctx, name, nil) },
+		"subscribe": func(ctx context.Context, name string) {
+			if _, err := client.Subscribe(ctx, name); err == nil {
+				<-ctx.Done() // without a loop, and without Close
+			}
+		},
 	}
 	// Each context that derives from a call's keeps its marker, also in a goroutine that has not ended.
 	type marker struct{ name string }

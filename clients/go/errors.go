@@ -138,7 +138,7 @@ func encodingError() *Error {
 func closedError() *Error { return newError(ErrStopped, nil, "the client is closed") }
 
 func nodeError(message string, detail *pb.ErrorDetail) *Error {
-	if failure := olderSubscribeError(message, detail); failure != nil {
+	if failure := olderTopicsError(message, Code(detail.Code)); failure != nil {
 		return failure
 	}
 	return &Error{

@@ -94,18 +94,36 @@ func TestThousandsOfWatchesStartWithTwoReadsInFlightAndDelayNoGet(t *testing.T) 
 	})
 }
 
+func TestReadsOfWatchesThatNoBatchCarriesTravelTwoAtATime(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		node.set("BatchReads", refuse(hedgerow.ErrNotSupported, "an older release"))
+		node.set("Get", slowly(t, reply(&pb.GetResponse{Entries: []*pb.Entry{{Id: "-"}}})))
+		for i := range 6 {
+			go drain(client.Watch(t.Context(), fmt.Sprint(i)))
+		}
+		pass(2500 * time.Millisecond)
+		expect(t, len(node.seen("Get")), 6)
+		pass(time.Minute)
+		expect(t, []any{len(node.seen("Get")), node.open()}, "[12 [6]]")
+	})
+}
+
 func TestThousandsOfItemsDialADeadAddressRarelyAndResumeInRequestsThatFit(t *testing.T) {
-	const watches = 2500
+	const watches, longPrefixes = 1500, 100
 	simulateFeeds(t, hedgerow.Config{Timeout: time.Minute}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
 		for i := range watches {
-			go drain(client.WatchPrefix(t.Context(), fmt.Sprint(i, strings.Repeat("x", i/2)), ""))
+			prefix := fmt.Sprint(i)
+			if i < longPrefixes {
+				prefix += strings.Repeat("x", 4000)
+			}
+			go drain(client.WatchPrefix(t.Context(), prefix, ""))
 		}
 		expect(t, node.open(), []int{watches})
 		node.set("WatchFeed", refuse(hedgerow.ErrUnavailable, "restarting"))
 		node.newest().writer.CloseWithError(io.ErrUnexpectedEOF)
-		pass(2 * time.Second)
-		if feeds := len(node.seen("WatchFeed")); feeds > 41 {
-			t.Fatalf("%d feeds in 2 seconds", feeds)
+		pass(300 * time.Millisecond)
+		if feeds := len(node.seen("WatchFeed")); feeds > 1+300/50 {
+			t.Fatalf("%d feeds in 300 ms", feeds)
 		}
 		node.set("WatchFeed", node.watchFeed)
 		pass(2 * time.Second)

@@ -21,9 +21,6 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Bytes before each message of a stream.
-const envelopeBytes = 5
-
 // feedNode is a scriptedNode with feeds. It opens each item, and confirms each subscription.
 type feedNode struct {
 	*scriptedNode

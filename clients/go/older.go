@@ -40,13 +40,16 @@ func withUpdateHint(message string) string {
 	return message
 }
 
-// olderSubscribeError returns nil, unless an older node has refused Subscribe to a read-only token. It takes each call that
-// it does not know for a write.
-func olderSubscribeError(message string, detail *pb.ErrorDetail) *Error {
-	if Code(detail.Code) != ErrForbidden || !strings.HasPrefix(message, pb.HedgerowServiceSubscribeProcedure+" ") {
+// olderTopicsError returns nil, unless an older node has refused a call of topics with another code than ErrNotSupported.
+// The oldest release says ErrNotFound. Each takes an unknown call for a write, and refuses it to a read-only token.
+func olderTopicsError(message string, code Code) *Error {
+	const publish, subscribe = pb.HedgerowServicePublishProcedure, pb.HedgerowServiceSubscribeProcedure
+	isUnknown := code == ErrNotFound && (strings.HasSuffix(message, publish) || strings.HasSuffix(message, subscribe))
+	isTakenForWrite := code == ErrForbidden && strings.HasPrefix(message, subscribe+" ")
+	if !isUnknown && !isTakenForWrite {
 		return nil
 	}
-	return newError(ErrNotSupported, nil, "Subscribe: the node is of an older release, which has no topics: update the nodes")
+	return newError(ErrNotSupported, nil, "the node is of an older release, which has no topics: update the nodes")
 }
 
 // checkContinuesPages fails if an older node has ignored the token of a history's page, and returned all versions.

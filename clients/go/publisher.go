@@ -258,7 +258,7 @@ func (p *publisher) endAttempt(calls []*publishCall, failure *Error) {
 	if failure != nil {
 		p.lastProblem = failure.Message
 	}
-	if failure == nil || failure.isOutcomeUnknown() {
+	if failure == nil || failure.isOutcomeUnknown() || failure.Code == ErrInternal {
 		p.sequence++
 		return
 	}

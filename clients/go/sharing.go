@@ -22,6 +22,7 @@ var errNotSent = errors.New("the call was not sent")
 type sharingAPI struct {
 	api
 	reads, watchReads, writes, claims *callQueue
+	loneWatchReads                    callLimit
 }
 
 func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
@@ -31,9 +32,10 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 	sendReads := batchMethod(e.api.BatchReads,
 		func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })
 	return &sharingAPI{
-		api:        e.api,
-		reads:      queue(sendReads),
-		watchReads: &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter},
+		api:            e.api,
+		reads:          queue(sendReads),
+		watchReads:     &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter},
+		loneWatchReads: make(callLimit, maxLoneWatchReads),
 		writes: queue(batchMethod(e.api.BatchWrites,
 			func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })),
 		claims: queue(batchMethod(e.api.BatchClaims,
@@ -42,10 +44,10 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 }
 
 func (s *sharingAPI) Get(ctx context.Context, r *pb.GetRequest) (*pb.GetResponse, error) {
-	if r.Limit == watchReadVersions {
-		return share(ctx, s.watchReads, "Get", s.api.Get, r)
+	if r.Limit > 0 { // only watches read a number of versions
+		return s.getForWatch(ctx, r)
 	}
-	if (r.Limit != 0 && r.Limit != 1) || r.GetPageToken() != "" {
+	if r.Limit != 0 || r.GetPageToken() != "" {
 		return s.api.Get(ctx, r)
 	}
 	return share(ctx, s.reads, "Get", s.api.Get, r)

@@ -3,7 +3,9 @@ package hedgerow_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"iter"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,10 +15,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"hedgerow"
 	pb "hedgerow/hedgerowv1"
 )
+
+// Bytes before each message of a stream.
+const envelopeBytes = 5
 
 func TestSleepingConsumerLeavesTheFeedDelaysNoOtherAndGetsEveryVersion(t *testing.T) {
 	ctx, writer := begin(t)
@@ -50,10 +56,40 @@ func TestSleepingConsumerLeavesTheFeedDelaysNoOtherAndGetsEveryVersion(t *testin
 	expect(t, len(proxy.seen("WatchLog"))+len(proxy.seen("WatchPrefix")), 0)
 }
 
+func TestWatchesStartInBatchesThatTheNodeServes(t *testing.T) {
+	const watches = 20
+	ctx, writer := begin(t)
+	proxy := newNodeProxy(t, addresses[0])
+	client := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}})
+	must(writer.Put(ctx, "start/0", "v"))
+	must(writer.Delete(ctx, "start/1"))
+	must(writer.Put(ctx, "start/2", "v", hedgerow.NoAppend()))
+	client.TakeSlots(time.Hour)
+	for i := range watches {
+		go firstError(client.Watch(ctx, fmt.Sprint("start/", i)))
+	}
+	until(t, "all reads are queued", func() bool { return client.QueuedCalls() == watches })
+	client.TakeSlots(0)
+	until(t, "all watches have started", func() bool {
+		added := 0
+		for _, request := range proxy.seen("WatchFeed") {
+			added += len(decode(request.body[envelopeBytes:], &pb.WatchFeedRequest{}).Add)
+		}
+		for _, request := range proxy.seen("ChangeFeed") {
+			added += len(decode(request.body, &pb.ChangeFeedRequest{}).Add)
+		}
+		return added >= watches
+	})
+	// Only the key with a version from NoAppend needs a second read.
+	expect(t, []int{len(proxy.seen("BatchReads")), len(proxy.seen("Get"))}, "[1 1]")
+}
+
 func TestNoGoroutineOrConnectionOfAFeedOrPublisherOutlivesClose(t *testing.T) {
 	ctx, _ := begin(t)
 	var connections atomic.Int32
-	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(must(url.Parse(addresses[0]))))
+	pass := httputil.NewSingleHostReverseProxy(must(url.Parse(addresses[0])))
+	pass.ErrorLog = log.New(io.Discard, "", 0)
+	proxy := httptest.NewUnstartedServer(pass)
 	proxy.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		connections.Add(map[http.ConnState]int32{http.StateNew: 1, http.StateClosed: -1}[state])
 	}

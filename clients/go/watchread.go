@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// Versions that a key's watch reads at its start. At most one of them is from NoAppend.
-	watchReadVersions = 2
+	// Maximum reads of an address that travel as requests of their own. No batch carries a large value, or two versions.
+	maxLoneWatchReads = 2
 	// Like lateAfter, for these reads. Each late request adds a connection, and a busy node needs long for a full batch.
 	watchReadLateAfter = time.Second
 )
@@ -23,17 +23,24 @@ type watchReads struct {
 	succeeded atomic.Uint64
 }
 
-// readNewest returns the newest versions of a key, newest first.
+// readNewest returns the newest version of a key, also a deletion. A version from NoAppend is followed by the one before it.
 func (w *watchReads) readNewest(ctx context.Context, c *Client, key string) ([]Entry, error) {
 	if err := w.enter(ctx, c.timeout); err != nil {
 		return nil, err
 	}
 	defer w.limit.leave()
-	response, err := call(ctx, c, policy{what: "Watch"}, api.Get, &pb.GetRequest{Key: key, Limit: watchReadVersions})
+	read := func(versions int64) ([]Entry, error) {
+		response, err := call(ctx, c, policy{what: "Watch"}, api.Get, &pb.GetRequest{Key: key, Limit: versions})
+		return entriesOf(response.GetEntries()), err
+	}
+	newest, err := read(1)
+	if len(newest) > 0 && newest[0].ID == noAppendID {
+		newest, err = read(2)
+	}
 	if err == nil {
 		w.succeeded.Add(1)
 	}
-	return entriesOf(response.GetEntries()), err
+	return newest, err
 }
 
 // enter waits for as long as the reads of other watches succeed.
@@ -45,4 +52,21 @@ func (w *watchReads) enter(ctx context.Context, timeout time.Duration) error {
 			return err
 		}
 	}
+}
+
+// getForWatch makes one attempt of such a read.
+func (s *sharingAPI) getForWatch(ctx context.Context, r *pb.GetRequest) (*pb.GetResponse, error) {
+	sendAlone := func(ctx context.Context, r *pb.GetRequest) (*pb.GetResponse, error) {
+		select {
+		case s.loneWatchReads <- struct{}{}:
+			defer s.loneWatchReads.leave()
+			return s.api.Get(ctx, r)
+		case <-ctx.Done():
+			return nil, errNotSent
+		}
+	}
+	if r.Limit > 1 {
+		return sendAlone(ctx, r)
+	}
+	return share(ctx, s.watchReads, "Get", sendAlone, r)
 }

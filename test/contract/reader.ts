@@ -180,6 +180,20 @@ export function readerContract(makeWorld: MakeWorld): void {
       await expectCode(watchKey("k", `-@${LATER}`, ""), "invalid_argument");
     });
 
+    test("many watches of keys that start at once continue after their versions, also after older ones", async () => {
+      const keys = numbered("k/", 40).map(([key]) => key);
+      await append(store().log, rowsOf(numbered("k/", 40, "first"), "a"));
+      await append(store().log, rowsOf(numbered("k/", 20, "second"), "b"));
+      const log = reader();
+      const values = keys.map(async (key) => {
+        for await (const { value } of log.watch(key, { fromId: "a" })) return value;
+        return null;
+      });
+      expect(await Promise.all(values.slice(0, 20))).toEqual(Array(20).fill("second"));
+      await append(store().log, rowsOf(numbered("k/", 40, "third"), "c"));
+      expect(await Promise.all(values.slice(20))).toEqual(Array(20).fill("third"));
+    });
+
     testWithOrder(
       "all pages of a list show the moment of the first, except purged keys, and a watch continues there",
       async () => {

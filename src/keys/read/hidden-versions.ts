@@ -1,3 +1,4 @@
+import type { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { MAX_BATCH_ENTRIES } from "../../limits.ts";
 import type { LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
@@ -67,8 +68,12 @@ export async function checkAboveFloor(
   position: number,
   call: CallOptions,
 ): Promise<void> {
-  if (position >= floorOf(await readFloorRow(store, call))) return;
-  throw cursorExpiredError(what, "keys that were deleted after the cursor have been erased");
+  if (position < floorOf(await readFloorRow(store, call))) throw belowFloorError(what);
+}
+
+/** The error for a position below the floor. */
+export function belowFloorError(what: "list" | "watch"): HedgerowError {
+  return cursorExpiredError(what, "keys that were deleted after the cursor have been erased");
 }
 
 /** The due rows of the keys' last purges, by key. */

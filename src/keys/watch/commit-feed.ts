@@ -1,10 +1,11 @@
 import { errorFields } from "../../errors.ts";
 import { type AwaitCommitsResponse, ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
-import { askLeader } from "../../leader/call-leader.ts";
+import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Timer } from "../../runtime/runtime.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
+import { commonPrefix } from "./prefix-map.ts";
 import type { WatchTargets } from "./watch-targets.ts";
 
 /** Maximum milliseconds between two responses of the leader. The node then polls again. */
@@ -24,46 +25,78 @@ const OLD_LEADER_SCAN_MS = 1_000;
  * rows since the previous read, so a change of a quiet prefix would otherwise wait for a long scan.
  */
 const CATCH_UP_KEYS = 5_000n;
+/**
+ * Limits of the names that a request lists, and of their UTF-16 code units. Each response is followed by a request, so a
+ * longer list would delay all watchers. Below these limits the list spares the node the commits of all other keys.
+ */
+export const MAX_LISTED_NAMES = 100;
+const MAX_LISTED_LENGTH = 32 * 1024;
 /** Without a reason, each `abort` would create an exception with a stack trace. */
 const POLL_ENDED = "the poll has ended";
 
+/** What a request asks for: the written ones among the names that it lists, or all written keys. */
+type RequestKind = "listed-names" | "all-keys";
+
+/** The commits that the leader's responses leave out. The node scans for them. */
+type Unreported = "none" | "prefixes" | "any";
+
 /**
  * Notifies this node's watch targets when they were written. One request to the leader covers all targets, and the
- * leader responds when one was written. While the leader is silent or unreachable, nodes commit by themselves, so a
+ * leader responds when one was written. With many targets the node asks for all written keys, and filters them. While the leader is silent or unreachable, nodes commit by themselves, so a
  * `ChangeScanner` reads the table instead. Nothing runs while nothing is watched.
  */
 export class CommitFeed {
   /** The leader's commits that this node knows. */
   #seen = { token: 0n, since: 0n };
-  /** The leader's count when all prefixes were last signalled. */
+  /** The leader's count when all prefixes last caught up. */
   #caughtUpAt = 0n;
-  /** Ends the request in progress. */
-  #polling: AbortController | null = null;
+  /** Ends the request in progress, and those that still wait at a previous leader. It serves all requests until then. */
+  #polling = new AbortController();
   #running = false;
   #renewing = false;
   /** Time of the last response, or of the first request. */
   #respondedAt = 0;
   #silence: Timer | null = null;
   #isBroken = false;
-  #leaderKnowsPrefixes = true;
+  /** The kind of the last request. */
+  #kind: RequestKind = "listed-names";
+  #unreported: Unreported = "none";
+  readonly #access: LeaderAccess;
   readonly #scanner: ChangeScanner;
 
   constructor(
     private readonly options: StoredLogOptions,
     private readonly targets: WatchTargets,
   ) {
+    const onLeaderUnreachable = () => {
+      options.onLeaderUnreachable();
+      this.#markBroken();
+    };
+    this.#access = { ...options, onLeaderUnreachable };
     this.#scanner = new ChangeScanner(options, {
       intervalMs: () => this.#scanIntervalMs(),
-      watched: () => ({ count: targets.size, prefix: commonPrefix(targets) }),
-      onWritten: (rows) => targets.markWritten(rows?.map(({ key }) => key) ?? null),
+      watched: () => ({ count: targets.size, prefix: this.#scannedPrefix() }),
+      // A first scan also finds versions that the watchers have, so its signals are polls.
+      onWritten: (rows) => {
+        const keys = rows?.map(({ key }) => key);
+        if (keys === undefined) targets.pollAll();
+        else targets.markWritten(keys, "poll");
+      },
       names: () => targets.names(),
-      onNamesWritten: (names) => targets.markWritten(names),
+      onNamesWritten: (names) => targets.markChanged({ keys: names, prefixes: names }, "poll"),
       onUnreachable: (error) => targets.reportOutage(error),
     });
   }
 
-  /** Sends a new request with the new targets, once for all that were added in this turn of the event loop. */
+  /**
+   * Sends a new request with the new targets, once for all that were added in this turn of the event loop. A request for
+   * all keys covers them already.
+   */
   renew(): void {
+    if (this.#running && this.#kind === "all-keys") {
+      this.#scanIfNeeded();
+      return;
+    }
     if (this.#renewing) return;
     this.#renewing = true;
     this.options.runtime.clock.schedule(0, () => {
@@ -76,7 +109,7 @@ export class CommitFeed {
 
   /** Ends the request in progress. */
   interrupt(): void {
-    this.#polling?.abort();
+    this.#polling.abort(POLL_ENDED);
   }
 
   async #run(): Promise<void> {
@@ -86,8 +119,8 @@ export class CommitFeed {
     this.#expectResponse();
     while (this.targets.size > 0 && !shutdown.aborted) {
       const askedAt = clock.now();
-      const polling = new AbortController();
-      this.#polling = polling;
+      if (this.#polling.signal.aborted) this.#polling = new AbortController();
+      const polling = this.#polling;
       try {
         this.#receive(await this.#poll(polling.signal));
         // Waits at least one turn of the event loop, so the watchers' reads leave before the next request.
@@ -100,10 +133,10 @@ export class CommitFeed {
           await this.#pause(polling);
         }
       }
-      polling.abort(POLL_ENDED); // ends a request that may still wait at a previous leader
     }
     this.#silence?.cancel();
     this.#isBroken = false;
+    this.#unreported = "none";
     this.#running = false;
   }
 
@@ -111,20 +144,17 @@ export class CommitFeed {
     const { options } = this;
     const { clock } = options.runtime;
     using operation = new Operation(clock, "watch", { signal }, TIMEOUT_MS, options.shutdown);
-    const names = this.targets.names();
+    const allKeys = this.#hasManyNames();
+    this.#kind = allKeys ? "all-keys" : "listed-names";
+    const names = allKeys ? { allKeys } : this.targets.names();
     const request = () => {
       // Counts from the last response, or frequent new targets would keep the leader from responding.
       const waitMs = this.#isBroken ? 0 : Math.floor(this.#respondedAt + WAIT_MS - clock.now());
       return { ...this.#seen, ...names, waitMs: Math.max(0, waitMs) };
     };
-    const onLeaderUnreachable = () => {
-      options.onLeaderUnreachable();
-      this.#markBroken();
-    };
     const { awaitCommits } = ClaimService.method;
-    const access = { ...options, onLeaderUnreachable };
     const rules = { longestPauseMs: PAUSE_MS };
-    const { reply } = await askLeader(access, operation, awaitCommits, request, rules);
+    const { reply } = await askLeader(this.#access, operation, awaitCommits, request, rules);
     return reply;
   }
 
@@ -137,22 +167,35 @@ export class CommitFeed {
   }
 
   #receive(response: AwaitCommitsResponse): void {
-    const { token, since, knowsPrefixes } = response;
+    const { token, since } = response;
+    if (this.#kind === "all-keys") this.#signalAllKeys(response);
+    else this.#signalListedNames(response);
     // The response says nothing about targets that were added after its request.
     if (!this.#renewing) this.#seen = { token, since };
-    this.targets.markChanged(response);
     this.#catchUpIfBehind(since);
-    this.#leaderKnowsPrefixes = knowsPrefixes;
     this.#isBroken = false;
     this.#scanIfNeeded();
     this.#expectResponse();
   }
 
-  /** Signals all prefixes after every CATCH_UP_KEYS written keys. The count restarts under a new leader. */
+  #signalListedNames(response: AwaitCommitsResponse): void {
+    this.targets.markChanged(response, "write");
+    this.#unreported = response.knowsPrefixes ? "none" : "prefixes";
+  }
+
+  #signalAllKeys({ keys, anyKey, reportsAllKeys, token }: AwaitCommitsResponse): void {
+    this.targets.markWritten(keys);
+    // A first scan looks back only a little, and a leader of an older release never sets `anyKey`.
+    const startsScans = !reportsAllKeys && this.#unreported !== "any";
+    if (anyKey || startsScans || token !== this.#seen.token) this.targets.pollAll();
+    this.#unreported = reportsAllKeys ? "none" : "any";
+  }
+
+  /** Lets all prefixes catch up after every CATCH_UP_KEYS written keys. The count restarts under a new leader. */
   #catchUpIfBehind(count: bigint): void {
     if (count >= this.#caughtUpAt && count < this.#caughtUpAt + CATCH_UP_KEYS) return;
     this.#caughtUpAt = count;
-    this.targets.markChanged({ keys: [], prefixes: this.targets.names().prefixes });
+    this.targets.catchUpPrefixes();
   }
 
   #expectResponse(): void {
@@ -175,18 +218,18 @@ export class CommitFeed {
   }
 
   #scanIntervalMs(): number | null {
-    if (this.#isBroken) return SCAN_INTERVAL_MS;
-    return this.targets.hasPrefixes && !this.#leaderKnowsPrefixes ? OLD_LEADER_SCAN_MS : null;
+    if (this.#isBroken || this.#unreported === "any") return SCAN_INTERVAL_MS;
+    return this.#unreported === "prefixes" && this.targets.hasPrefixes ? OLD_LEADER_SCAN_MS : null;
   }
-}
 
-/** The longest prefix of all watched keys and prefixes. */
-function commonPrefix(targets: WatchTargets): string {
-  const { keys, prefixes } = targets.names();
-  const names = [...keys, ...prefixes];
-  let prefix = names[0] ?? "";
-  for (const name of names) {
-    while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  /** A prefix of all watched keys and prefixes. */
+  #scannedPrefix(): string {
+    if (this.#hasManyNames()) return "";
+    const { keys, prefixes } = this.targets.names();
+    return commonPrefix([...keys, ...prefixes]);
   }
-  return prefix.isWellFormed() ? prefix : prefix.slice(0, -1);
+
+  #hasManyNames(): boolean {
+    return this.targets.size > MAX_LISTED_NAMES || this.targets.length > MAX_LISTED_LENGTH;
+  }
 }

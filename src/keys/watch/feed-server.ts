@@ -23,7 +23,7 @@ export class FeedServer {
   readonly #scanner: ChangeScanner;
   /** Time of the last sign of a cut-off member. */
   #cutOffAt = Number.NEGATIVE_INFINITY;
-  /** Time of the last request. */
+  /** Time of the last request that listed names. */
   #polledAt = Number.NEGATIVE_INFINITY;
 
   /** `onUnreachable` is called when the scans get no response from the store. */
@@ -55,17 +55,29 @@ export class FeedServer {
     this.#commits.add(token, keys);
   }
 
-  /** Responds with the written ones among a node's watched keys and prefixes. */
+  /** Responds with the written ones among a node's watched keys and prefixes, or with all written keys. */
   async serveAwaitCommits(request: AwaitCommitsRequest, { timeoutMs, signal }: ServedCall) {
     const leaderToken = this.#checkRequest(request.keys.length + request.prefixes.length);
     const seen = { token: Number(request.token), since: Number(request.since) };
     const waitMs = Math.min(request.waitMs, MAX_WAIT_MS, timeoutMs);
-    this.#polledAt = this.options.runtime.clock.now();
-    const answer = this.#commits.next(leaderToken, request, seen, waitMs, signal);
-    if (this.#needsScans()) this.#scanner.start(LOOK_BACK_MS);
-    const { keys, prefixes, token, since } = await answer;
-    const names = { keys: [...keys], prefixes: [...prefixes] };
-    return { ...names, token: BigInt(token), since: BigInt(since), knowsPrefixes: true };
+    const { allKeys } = request;
+    const awaited = allKeys ? "all-keys" : { keys: request.keys, prefixes: request.prefixes };
+    const answer = this.#commits.next(leaderToken, awaited, seen, waitMs, signal);
+    // A node that asks for all keys scans by itself, since some stores are scanned by name.
+    if (!allKeys) {
+      this.#polledAt = this.options.runtime.clock.now();
+      if (this.#needsScans()) this.#scanner.start(LOOK_BACK_MS);
+    }
+    const { keys, prefixes, anyKey = false, token, since } = await answer;
+    return {
+      keys: [...keys],
+      prefixes: [...prefixes],
+      anyKey,
+      token: BigInt(token),
+      since: BigInt(since),
+      knowsPrefixes: true,
+      reportsAllKeys: allKeys && !this.#needsScans(),
+    };
   }
 
   /** Records the commits that a node made without the leader. */

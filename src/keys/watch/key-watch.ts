@@ -4,30 +4,39 @@ import { type Operation, sleep } from "../../runtime/operation.ts";
 import { checkVersionId } from "../../store/argument-checks.ts";
 import {
   type LogCursor,
-  type LogStore,
   NO_APPEND_ID,
   type StoredEntry,
+  type VersionHead,
 } from "../../store/ports.ts";
 import { entryOf, isDeleted } from "../entry.ts";
-import {
-  isPurge,
-  readPurgeTombstones,
-  sinceLastPurges,
-  SURELY_KEPT_MS,
-} from "../read/hidden-versions.ts";
+import { isPurge, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
-import { READ_LIMITS, readDespiteOutages, type SharedPage, WatchTarget } from "./watch-target.ts";
+import {
+  type PageSource,
+  readDespiteOutages,
+  type SharedPage,
+  type SignalKind,
+  type WatchTarget,
+} from "./watch-target.ts";
+import type { VersionsAfter, WatchedKeyReader } from "./watched-key-reader.ts";
 
-/** Maximum versions of one read. With the largest values that is 64 MiB. */
-const PAGE_ENTRIES = 32;
+/** The versions of one key. */
+export class KeyPageSource implements PageSource<LogCursor | null, VersionsAfter> {
+  constructor(
+    readonly key: string,
+    readonly reader: WatchedKeyReader,
+  ) {}
 
-/** The next visible versions of a key. */
-interface VersionsAfter {
-  readonly rows: readonly StoredEntry[];
-  readonly more: boolean;
+  serves(started: LogCursor | null, wanted: LogCursor | null): boolean {
+    return started?.timestamp === wanted?.timestamp && started?.id === wanted?.id;
+  }
+
+  read(after: LogCursor | null, signal: SignalKind): Promise<VersionsAfter> {
+    return this.reader.readAfter(this.key, after, signal);
+  }
 }
 
-export type KeyTarget = WatchTarget<LogCursor | null, VersionsAfter>;
+export type KeyTarget = WatchTarget<LogCursor | null, VersionsAfter, KeyPageSource>;
 
 /** Position of a watcher. */
 interface KeyPosition {
@@ -47,33 +56,9 @@ const START: KeyPosition = {
   completeAt: Number.NEGATIVE_INFINITY,
 };
 
-export function keyTarget(key: string, options: StoredLogOptions): KeyTarget {
-  return new WatchTarget<LogCursor | null, VersionsAfter>(
-    {
-      read: (after) => readVersionsAfter(options.store, key, after),
-      serves: (a, b) => a?.timestamp === b?.timestamp && a?.id === b?.id,
-    },
-    options,
-  );
-}
-
-async function readVersionsAfter(
-  store: LogStore,
-  key: string,
-  after: LogCursor | null,
-): Promise<VersionsAfter> {
-  const rows = await store.readAfter(key, after, PAGE_ENTRIES, READ_LIMITS);
-  const last = rows[PAGE_ENTRIES - 1];
-  if (last === undefined) return { rows: sinceLastPurges(rows), more: false };
-  const purge = (await readPurgeTombstones(store, [key], READ_LIMITS)).get(key);
-  const isAllHidden = purge !== undefined && purge.timestamp > last.timestamp;
-  return { rows: isAllHidden ? [purge] : sinceLastPurges(rows), more: true };
-}
-
 /** One watcher of a key. It reads at its own pace, and keeps one page. */
 export class KeyWatch {
   constructor(
-    private readonly key: string,
     private readonly target: KeyTarget,
     private readonly operation: Operation,
     private readonly options: StoredLogOptions,
@@ -96,21 +81,18 @@ export class KeyWatch {
   }
 
   async #begin(fromId: string | undefined): Promise<KeyPosition> {
-    const { key } = this;
-    const { store, runtime } = this.options;
+    const { key, reader } = this.target.source;
     if (fromId === "") return START;
-    if (fromId === undefined) {
-      const completeAt = runtime.clock.now();
-      return advance(START, await store.read(key, 0), completeAt);
-    }
-    checkVersionId(fromId);
-    const ids = [{ key, id: fromId }];
-    const { versions, newest } = await store.lookUp({ keys: [key], ids, locks: [] });
-    const [version] = versions;
+    if (fromId !== undefined) checkVersionId(fromId);
+    const completeAt = this.options.runtime.clock.now();
+    const newest = await reader.readNewest(key);
+    const startsAtEnd = fromId === undefined || (fromId === newest?.id && fromId !== NO_APPEND_ID);
+    if (startsAtEnd) return advance(START, newest === null ? [] : [newest], completeAt);
+    const version = await reader.findVersion(key, fromId);
     if (version && version.timestamp > 0) return advance(START, [version], START.completeAt);
     // The version of a `-` row has its position, even if the row has been replaced.
     const timestamp = Number(/^-@(\d{1,16})$/.exec(fromId)?.[1]);
-    if (timestamp <= (newest[0]?.timestamp ?? -1)) {
+    if (timestamp <= (newest?.timestamp ?? -1)) {
       return { ...START, after: { timestamp, id: NO_APPEND_ID } };
     }
     throw usageError(
@@ -123,7 +105,7 @@ export class KeyWatch {
     const read = await this.target.read(position.after);
     const isLate = this.options.runtime.clock.now() - position.completeAt > SURELY_KEPT_MS;
     if (isLate && (await this.#mayHaveMissed(position, read.page.rows[0]))) {
-      throw expiredError(this.key, position.anchor);
+      throw expiredError(this.target.source.key, position.anchor);
     }
     return read;
   }
@@ -140,15 +122,14 @@ export class KeyWatch {
     return this.options.retention !== null && completeAt !== START.completeAt;
   }
 
-  async #find({ id }: LogCursor): Promise<StoredEntry | null> {
-    const lookup = { keys: [], ids: [{ key: this.key, id }], locks: [] };
-    const { versions } = await this.options.store.lookUp(lookup, READ_LIMITS);
-    return versions[0] ?? null;
+  #find({ id }: LogCursor): Promise<StoredEntry | null> {
+    const { key, reader } = this.target.source;
+    return reader.findVersion(key, id);
   }
 }
 
 /** The position after some rows. The `-` row is no anchor, since it is replaced. */
-function advance(from: KeyPosition, rows: readonly StoredEntry[], completeAt: number): KeyPosition {
+function advance(from: KeyPosition, rows: readonly VersionHead[], completeAt: number): KeyPosition {
   const last = rows.at(-1);
   if (last === undefined) return { ...from, completeAt };
   const appended = rows.findLast(({ id }) => id !== NO_APPEND_ID);
@@ -157,7 +138,7 @@ function advance(from: KeyPosition, rows: readonly StoredEntry[], completeAt: nu
 }
 
 /** The position of a version, without its value. */
-function cursorOf({ timestamp, id }: StoredEntry): LogCursor {
+function cursorOf({ timestamp, id }: VersionHead): LogCursor {
   return { timestamp, id };
 }
 

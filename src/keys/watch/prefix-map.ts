@@ -32,3 +32,14 @@ export class PrefixMap<T> extends Map<string, T> {
     else this.#lengths.set(length, count);
   }
 }
+
+/** The longest prefix of all names; empty without names. */
+export function commonPrefix(names: Iterable<string>): string {
+  let prefix: string | undefined;
+  for (const name of names) {
+    prefix ??= name;
+    while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  }
+  prefix ??= "";
+  return prefix.isWellFormed() ? prefix : prefix.slice(0, -1);
+}

@@ -1,54 +1,15 @@
 import { usageError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import type { ChangePage, LogStore, StoredEntry } from "../../store/ports.ts";
-import {
-  type Cursor,
-  cursorExpiredError,
-  formatCursor,
-  parseCursor,
-  type SnapshotCursor,
-} from "../read/cursor.ts";
+import type { ChangePage, StoredEntry } from "../../store/ports.ts";
+import { type Cursor, formatCursor, parseCursor, type SnapshotCursor } from "../read/cursor.ts";
 import { entryOf } from "../entry.ts";
-import {
-  checkAboveFloor,
-  sinceLastPurges,
-  SURELY_KEPT_MS,
-  withoutPurged,
-} from "../read/hidden-versions.ts";
+import { belowFloorError, sinceLastPurges, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
-import { PAGE_SIZE } from "../read/page.ts";
-import { isHiddenFrom } from "../read/prefix-rules.ts";
-import { readSnapshot } from "../read/snapshot.ts";
 import type { WatchBatch } from "../../api/watches.ts";
-import { isOutage, READ_LIMITS, readDespiteOutages, WatchTarget } from "./watch-target.ts";
-import { readWholeChanges } from "./whole-changes.ts";
+import type { PrefixPageSource } from "./prefix-page-source.ts";
+import { isOutage, readDespiteOutages, type WatchTarget } from "./watch-target.ts";
 
-export type PrefixTarget = WatchTarget<number, ChangePage>;
-
-/** A read serves all watchers at or after its position. So watchers that started apart soon share each read. */
-export function prefixTarget(prefix: string, options: StoredLogOptions): PrefixTarget {
-  return new WatchTarget<number, ChangePage>(
-    {
-      read: (after) => readVisibleChanges(options.store, prefix, after),
-      serves: (started, wanted) => started <= wanted,
-    },
-    options,
-  );
-}
-
-async function readVisibleChanges(
-  store: LogStore,
-  prefix: string,
-  after: number,
-): Promise<ChangePage> {
-  const page = await readWholeChanges(store, prefix, after);
-  if (page.position < after) {
-    throw cursorExpiredError("watch", "the cursor is beyond the table's end");
-  }
-  // The last page has the tombstones of all purges that hide one of its versions.
-  const rows = sinceLastPurges(page.entries.filter(({ key }) => !isHiddenFrom(prefix, key)));
-  return { ...page, entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows };
-}
+export type PrefixTarget = WatchTarget<number, ChangePage, PrefixPageSource>;
 
 /** One step of a watch: rows to yield, and the position after them. */
 interface Step {
@@ -66,7 +27,6 @@ export class PrefixWatch {
   #completeAt = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly prefix: string,
     private readonly target: PrefixTarget,
     private readonly operation: Operation,
     private readonly options: StoredLogOptions,
@@ -74,7 +34,8 @@ export class PrefixWatch {
 
   /** See HedgerowNode.watch. */
   async *batches(from = ""): AsyncGenerator<WatchBatch, never, undefined> {
-    const { operation, prefix, target } = this;
+    const { operation, target } = this;
+    const { prefix } = target.source;
     const { runtime } = this.options;
     let position = this.#parse(from);
     let reported = { cursor: from, synced: false };
@@ -106,7 +67,7 @@ export class PrefixWatch {
 
   #parse(text: string): Cursor | null {
     if (text === "") return null;
-    const cursor = parseCursor("watch: the cursor", text, this.prefix);
+    const cursor = parseCursor("watch: the cursor", text, this.target.source.prefix);
     if (cursor !== null) return cursor;
     const shown = JSON.stringify(text.slice(0, 100));
     throw usageError(`watch: cursor ${shown} is invalid: use the cursor of a batch or of a list`);
@@ -118,8 +79,8 @@ export class PrefixWatch {
 
   /** The snapshot's last part comes with the first changes, so a small prefix is synced in one batch. */
   async #readSnapshot(from: SnapshotCursor | null): Promise<Step> {
-    const read = { what: "watch", prefix: this.prefix, limit: PAGE_SIZE.count, from } as const;
-    const { rows, cursor } = await readSnapshot(this.options, read, READ_LIMITS);
+    const { prefix, reader } = this.target.source;
+    const { rows, cursor } = await reader.readSnapshot(prefix, from, this.operation);
     if (cursor.snapshot !== null) return { rows, cursor, changed: null };
     // The snapshot may have `-` rows that are newer than the read in progress.
     this.target.closeRead();
@@ -128,10 +89,10 @@ export class PrefixWatch {
   }
 
   async #readChanges(after: number): Promise<Step> {
-    const { store, runtime } = this.options;
     const { page, signals, readAt } = await this.target.read(after);
-    if (runtime.clock.now() - this.#completeAt > SURELY_KEPT_MS) {
-      await checkAboveFloor("watch", store, after, READ_LIMITS);
+    const isLate = this.options.runtime.clock.now() - this.#completeAt > SURELY_KEPT_MS;
+    if (isLate && after < (await this.target.source.reader.readFloor())) {
+      throw belowFloorError("watch");
     }
     // A shared read may have ended before this watcher's position.
     const isAtEnd = !page.more && page.position >= after;

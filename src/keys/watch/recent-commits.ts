@@ -1,9 +1,10 @@
 import { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { isReservedKey } from "../../store/reserved-names.ts";
 import { PrefixMap } from "./prefix-map.ts";
 
-/** Limits of one request: keys and prefixes, and their UTF-16 code units, each of which takes at most three bytes. */
+/** Limits of one request or response: keys and prefixes, and their UTF-16 code units, each of which takes at most three bytes. */
 export const MAX_NAMES = 10_000;
 export const MAX_NAMES_LENGTH = 1024 * 1024;
 
@@ -16,7 +17,17 @@ export interface WatchedNames {
   readonly prefixes: readonly string[];
 }
 
+/** The names for which a node waits. `all-keys`: all keys of users, which the node filters itself. */
+export type AwaitedNames = WatchedNames | "all-keys";
+
+/** Awaited keys and prefixes that were written. */
+interface WrittenNames extends WatchedNames {
+  /** Only for `all-keys`: the leader does not know which keys were written, or they are too many to name. */
+  readonly anyKey?: true;
+}
+
 const NO_NAMES: WatchedNames = { keys: [], prefixes: [] };
+const ANY_KEY: WrittenNames = { ...NO_NAMES, anyKey: true };
 
 /** The leader's commits that a node knows: all commits with `token` up to number `since`. */
 export interface SeenCommits {
@@ -28,13 +39,13 @@ export interface SeenCommits {
  * Requested keys and prefixes that were written after the commits that the node knows. If the leader does not know
  * which, it returns all requested names.
  */
-export interface CommitsResponse extends SeenCommits, WatchedNames {}
+export interface CommitsResponse extends SeenCommits, WrittenNames {}
 
 interface Poll {
-  readonly names: WatchedNames;
+  readonly names: AwaitedNames;
   /** Names of this poll in the commit that is being reported. */
   readonly hits: { readonly keys: string[]; readonly prefixes: string[] };
-  readonly respond: (written: WatchedNames) => void;
+  readonly respond: (written: WrittenNames) => void;
   readonly fail: (error: HedgerowError) => void;
 }
 
@@ -49,6 +60,7 @@ export class RecentCommits {
   #first = 0;
   readonly #pollsBy = { keys: new Map<string, Set<Poll>>(), prefixes: new PrefixMap<Set<Poll>>() };
   readonly #polls = new Set<Poll>();
+  readonly #pollsOfAllKeys = new Set<Poll>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -79,6 +91,9 @@ export class RecentCommits {
       }
     }
     for (const poll of hit) poll.respond(poll.hits);
+    if (this.#pollsOfAllKeys.size === 0) return;
+    const all = usersKeys(written.keys);
+    if (hasNews(all)) for (const poll of this.#pollsOfAllKeys) poll.respond(all);
   }
 
   /**
@@ -87,21 +102,21 @@ export class RecentCommits {
    */
   async next(
     token: number,
-    names: WatchedNames,
+    names: AwaitedNames,
     seen: SeenCommits,
     waitMs: number,
     signal?: AbortSignal,
   ): Promise<CommitsResponse> {
     if (token !== this.#token) this.#restartCount(token);
     const missed = this.#missed(names, seen);
-    if (missed.keys.length + missed.prefixes.length > 0) return this.#respond(missed);
+    if (hasNews(missed)) return this.#respond(missed);
     if (this.#polls.size >= MAX_POLLS) {
       const message = "watch: too many nodes wait already: the node retries";
       throw new HedgerowError("overloaded", message, { retryDelayMs: 1_000 });
     }
     const { promise, resolve, reject } = Promise.withResolvers<CommitsResponse>();
     // The response has the current count, so a commit that follows at once belongs to the next request.
-    const respond = (written: WatchedNames) => resolve(this.#respond(written));
+    const respond = (written: WrittenNames) => resolve(this.#respond(written));
     const poll: Poll = { names, hits: { keys: [], prefixes: [] }, respond, fail: reject };
     const timer = this.clock.schedule(waitMs, () => respond(NO_NAMES));
     const unfollow = signal && onAbort(signal, () => respond(NO_NAMES));
@@ -125,27 +140,29 @@ export class RecentCommits {
   #restartCount(token: number): void {
     this.#token = token;
     this.#first = ++this.#count;
-    for (const poll of this.#polls) poll.respond(poll.names);
+    for (const poll of this.#polls) poll.respond(everyName(poll.names));
   }
 
-  #missed(names: WatchedNames, { token, since }: SeenCommits): WatchedNames {
+  #missed(names: AwaitedNames, { token, since }: SeenCommits): WrittenNames {
     const isUnknown = token !== this.#token || since < this.#first || since > this.#count;
-    if (isUnknown || this.#count - since > REMEMBERED) return names;
+    if (isUnknown || this.#count - since > REMEMBERED) return everyName(names);
     if (since === this.#count) return NO_NAMES;
     const written = new Set<string>();
     for (let i = since; i < this.#count; i++) written.add(this.#ring[i % REMEMBERED] as string);
+    if (names === "all-keys") return usersKeys(written);
     const prefixes = new PrefixMap<null>();
     for (const prefix of names.prefixes) prefixes.set(prefix, null);
     const keys = names.keys.filter((key) => written.has(key));
     return { keys, prefixes: [...prefixes.matching(written)] };
   }
 
-  #respond({ keys, prefixes }: WatchedNames): CommitsResponse {
-    return { keys, prefixes, token: this.#token, since: this.#count };
+  #respond(written: WrittenNames): CommitsResponse {
+    return { ...written, token: this.#token, since: this.#count };
   }
 
   #join(poll: Poll): void {
     this.#polls.add(poll);
+    if (poll.names === "all-keys") return void this.#pollsOfAllKeys.add(poll);
     for (const kind of KINDS) {
       const pollsByName = this.#pollsBy[kind];
       for (const name of poll.names[kind]) {
@@ -156,6 +173,7 @@ export class RecentCommits {
 
   #leave(poll: Poll): void {
     this.#polls.delete(poll);
+    if (poll.names === "all-keys") return void this.#pollsOfAllKeys.delete(poll);
     for (const kind of KINDS) {
       const pollsByName = this.#pollsBy[kind];
       for (const name of poll.names[kind]) {
@@ -165,4 +183,20 @@ export class RecentCommits {
       }
     }
   }
+}
+
+/** The response when any key may have been written. */
+function everyName(names: AwaitedNames): WrittenNames {
+  return names === "all-keys" ? ANY_KEY : names;
+}
+
+/** The response to `all-keys` after these writes. */
+function usersKeys(written: ReadonlySet<string>): WrittenNames {
+  const keys = [...written].filter((key) => !isReservedKey(key));
+  const length = keys.reduce((sum, key) => sum + key.length, 0);
+  return length > MAX_NAMES_LENGTH ? ANY_KEY : { keys, prefixes: [] };
+}
+
+function hasNews({ keys, prefixes, anyKey }: WrittenNames): boolean {
+  return anyKey === true || keys.length + prefixes.length > 0;
 }

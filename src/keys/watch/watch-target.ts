@@ -1,18 +1,18 @@
 import { HedgerowError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import { backoffMs, type CallOptions, type Runtime, type Timer } from "../../runtime/runtime.ts";
-import type { StoredLogOptions } from "../options.ts";
+import { backoffMs, type CallOptions, type Clock, type Runtime } from "../../runtime/runtime.ts";
 
 /** Limits of one read. */
 export const READ_LIMITS: CallOptions = { timeoutMs: 5_000 };
 /** Pauses between reads while the store does not respond, in milliseconds. */
 const PAUSE_MS = { first: 100, longest: 5_000 };
-/** Maximum milliseconds between two reads, so no version is deleted before it is read. */
-const MAX_POLL_MS = 30_000;
+
+/** The reason for a read. `write`: a write of the target was reported. `poll`: any other, so the read seldom finds one. */
+export type SignalKind = "write" | "poll";
 
 /** The versions of a key or prefix in the store. */
 export interface PageSource<Position, Page> {
-  read(after: Position): Promise<Page>;
+  read(after: Position, signal: SignalKind): Promise<Page>;
   /** Whether a read after the position `started` also serves a watcher at `wanted`. */
   serves(started: Position, wanted: Position): boolean;
 }
@@ -26,20 +26,21 @@ export interface SharedPage<Page> {
 }
 
 /** State that all watchers of one key or prefix on this node share: change signals, and the read in progress. */
-export class WatchTarget<Position, Page> {
+export class WatchTarget<Position, Page, Source extends PageSource<Position, Page>> {
   #signals = 0;
-  #nextSignal = Promise.withResolvers<void>();
+  /** The reason for the next read. */
+  #signal: SignalKind = "poll";
+  /** null while no watcher waits. */
+  #nextSignal: PromiseWithResolvers<void> | null = null;
   #reading: { readonly after: Position; readonly result: Promise<SharedPage<Page>> } | null = null;
-  #poll: Timer | null = null;
   #watchers = 0;
-  readonly #outageListeners = new Set<(error: HedgerowError) => void>();
+  /** null for a key, whose watchers report no outage. */
+  #outageListeners: Set<(error: HedgerowError) => void> | null = null;
 
   constructor(
-    private readonly source: PageSource<Position, Page>,
-    private readonly options: Pick<StoredLogOptions, "runtime" | "pollMs">,
-  ) {
-    this.#pollLater();
-  }
+    readonly source: Source,
+    private readonly clock: Clock,
+  ) {}
 
   /** Adds a watcher. Its caller may know a write that the read in progress lacks. */
   enter(): void {
@@ -58,23 +59,25 @@ export class WatchTarget<Position, Page> {
   }
 
   /** Signals that the target was written, or may have been. */
-  markChanged(): void {
+  markChanged(signal: SignalKind): void {
     this.#signals++;
-    this.#nextSignal.resolve();
-    this.#nextSignal = Promise.withResolvers();
+    if (signal === "write") this.#signal = signal;
+    this.#nextSignal?.resolve();
+    this.#nextSignal = null;
   }
 
   /** Rejects all calls of `unlessOutage` in progress with the error. */
   reportOutage(error: HedgerowError): void {
-    for (const reject of this.#outageListeners) reject(error);
+    for (const reject of this.#outageListeners ?? []) reject(error);
   }
 
   /** Waits for a watcher's step. Throws at once if an outage is reported meanwhile. */
   async unlessOutage<T>(step: Promise<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
+    this.#outageListeners ??= new Set();
     this.#outageListeners.add(reject);
     step.then(resolve, reject);
-    return await promise.finally(() => this.#outageListeners.delete(reject));
+    return await promise.finally(() => this.#outageListeners?.delete(reject));
   }
 
   /** Reads the versions after a position, or joins a read that has them. */
@@ -92,28 +95,17 @@ export class WatchTarget<Position, Page> {
 
   /** Resolves at the first change signal after the start of a read, at the latest after `pollMs`. */
   changedSince({ signals }: Pick<SharedPage<Page>, "signals">): Promise<void> {
-    return this.#signals > signals ? Promise.resolve() : this.#nextSignal.promise;
-  }
-
-  /** Ends the periodic reads, which find versions that nobody reported. */
-  stop(): void {
-    this.#poll?.cancel();
-  }
-
-  #pollLater(): void {
-    const { runtime, pollMs } = this.options;
-    const longestMs = Math.min(pollMs, MAX_POLL_MS);
-    // Random delay, so targets are not all read at once.
-    this.#poll = runtime.clock.schedule(longestMs * (1 - runtime.random.next() / 4), () => {
-      this.markChanged();
-      this.#pollLater();
-    });
+    if (this.#signals > signals) return Promise.resolve();
+    this.#nextSignal ??= Promise.withResolvers();
+    return this.#nextSignal.promise;
   }
 
   async #readPage(after: Position): Promise<SharedPage<Page>> {
     const signals = this.#signals;
-    const readAt = this.options.runtime.clock.now();
-    return { page: await this.source.read(after), signals, readAt };
+    const signal = this.#signal;
+    this.#signal = "poll";
+    const readAt = this.clock.now();
+    return { page: await this.source.read(after, signal), signals, readAt };
   }
 }
 

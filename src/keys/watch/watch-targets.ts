@@ -1,9 +1,26 @@
-import { HedgerowError } from "../../errors.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
 import type { StoredLogOptions } from "../options.ts";
-import { type KeyTarget, keyTarget } from "./key-watch.ts";
+import { KeyPageSource, type KeyTarget } from "./key-watch.ts";
 import { PrefixMap } from "./prefix-map.ts";
-import { type PrefixTarget, prefixTarget } from "./prefix-watch.ts";
-import { MAX_NAMES, MAX_NAMES_LENGTH, type WatchedNames } from "./recent-commits.ts";
+import { PrefixPageSource } from "./prefix-page-source.ts";
+import type { PrefixTarget } from "./prefix-watch.ts";
+import type { WatchedNames } from "./recent-commits.ts";
+import { TargetPoller } from "./target-poller.ts";
+import { type SignalKind, WatchTarget } from "./watch-target.ts";
+import { WatchedKeyReader } from "./watched-key-reader.ts";
+import { WatchedPrefixReader } from "./watched-prefix-reader.ts";
+
+/** Maximum keys and prefixes that a node watches. Their periodic reads stay below ten queries a second. */
+export const MAX_WATCHED_NAMES = 100_000;
+/** Maximum UTF-16 code units of these names, which bounds their memory. */
+const MAX_WATCHED_LENGTH = 16 * 1024 * 1024;
+
+/** The targets of one kind by name. Each kind has its own poller, since only reads of one kind share a query. */
+interface TargetsOfKind<Target> {
+  readonly byName: Map<string, Target>;
+  readonly poller: TargetPoller;
+  create(name: string): Target;
+}
 
 /** A watcher's use of a target, until it is disposed. */
 export interface TargetUse<Target> extends Disposable {
@@ -14,6 +31,8 @@ export interface TargetUse<Target> extends Disposable {
 export class WatchTargets {
   readonly #keys = new Map<string, KeyTarget>();
   readonly #prefixes = new PrefixMap<PrefixTarget>();
+  readonly #keyKind: TargetsOfKind<KeyTarget>;
+  readonly #prefixKind: TargetsOfKind<PrefixTarget>;
   /** Length of all keys and prefixes. */
   #length = 0;
 
@@ -21,10 +40,29 @@ export class WatchTargets {
   constructor(
     private readonly options: StoredLogOptions,
     private readonly onChange: (change: "added" | "removed") => void,
-  ) {}
+  ) {
+    const { clock } = options.runtime;
+    const keyReader = new WatchedKeyReader(options);
+    const prefixReader = new WatchedPrefixReader(options);
+    this.#keyKind = {
+      byName: this.#keys,
+      poller: new TargetPoller(options),
+      create: (key) => new WatchTarget(new KeyPageSource(key, keyReader), clock),
+    };
+    this.#prefixKind = {
+      byName: this.#prefixes,
+      poller: new TargetPoller(options),
+      create: (prefix) => new WatchTarget(new PrefixPageSource(prefix, prefixReader), clock),
+    };
+  }
 
   get size(): number {
     return this.#keys.size + this.#prefixes.size;
+  }
+
+  /** UTF-16 code units of all keys and prefixes. */
+  get length(): number {
+    return this.#length;
   }
 
   get hasPrefixes(): boolean {
@@ -37,24 +75,38 @@ export class WatchTargets {
 
   /** Throws `overloaded`. */
   useKey(key: string): TargetUse<KeyTarget> {
-    return this.#use(this.#keys, key, keyTarget);
+    return this.#use(this.#keyKind, key);
   }
 
   /** Throws `overloaded`. */
   usePrefix(prefix: string): TargetUse<PrefixTarget> {
-    return this.#use(this.#prefixes, prefix, prefixTarget);
+    return this.#use(this.#prefixKind, prefix);
   }
 
   /** Signals a change to these targets. */
-  markChanged({ keys, prefixes }: WatchedNames): void {
-    for (const key of keys) this.#keys.get(key)?.markChanged();
-    for (const prefix of prefixes) this.#prefixes.get(prefix)?.markChanged();
+  markChanged({ keys, prefixes }: WatchedNames, signal: SignalKind): void {
+    for (const key of keys) this.#keys.get(key)?.markChanged(signal);
+    for (const prefix of prefixes) this.#prefixes.get(prefix)?.markChanged(signal);
   }
 
-  /** Signals a change to the targets that these keys belong to. null: any key may have been written. */
-  markWritten(keys: readonly string[] | null): void {
-    if (keys === null) this.markChanged(this.names());
-    else this.markChanged({ keys, prefixes: [...this.#prefixes.matching(keys)] });
+  /** Signals a change to the targets that these keys belong to. */
+  markWritten(keys: readonly string[], signal: SignalKind = "write"): void {
+    this.markChanged({ keys, prefixes: [...this.#prefixes.matching(keys)] }, signal);
+  }
+
+  /** Makes all watchers read, since any key may have been written. */
+  pollAll(): void {
+    this.#keyKind.poller.pollAll();
+    this.#prefixKind.poller.pollAll();
+  }
+
+  /** Lets each prefix skip the other keys' rows, so its next read need not. */
+  catchUpPrefixes(): void {
+    const sources = this.#prefixes.values().map(({ source }) => source.catchUp());
+    Promise.all(sources).catch((error: unknown) => {
+      // The watchers' own reads skip these rows, and show them the failure.
+      this.options.logger.debug("cannot read the table's changes", errorFields(error));
+    });
   }
 
   /** Reports an outage of the store to the watchers of prefixes. The watch of a key reports no outage. */
@@ -64,31 +116,33 @@ export class WatchTargets {
 
   /** Ends the timers of all targets. */
   stop(): void {
-    for (const target of [...this.#keys.values(), ...this.#prefixes.values()]) target.stop();
+    this.#keyKind.poller.stop();
+    this.#prefixKind.poller.stop();
   }
 
   #use<Target extends KeyTarget | PrefixTarget>(
-    targets: Map<string, Target>,
+    { byName, poller, create }: TargetsOfKind<Target>,
     name: string,
-    create: (name: string, options: StoredLogOptions) => Target,
   ): TargetUse<Target> {
-    const known = targets.get(name);
-    const isFull = this.size >= MAX_NAMES || this.#length + name.length > MAX_NAMES_LENGTH;
+    const known = byName.get(name);
+    const isFull =
+      this.size >= MAX_WATCHED_NAMES || this.#length + name.length > MAX_WATCHED_LENGTH;
     if (known === undefined && isFull) {
       const message = "watch: this node watches too many keys already: use another node";
       throw new HedgerowError("overloaded", message);
     }
-    const target = known ?? create(name, this.options);
+    const target = known ?? create(name);
     if (known === undefined) {
-      targets.set(name, target);
+      byName.set(name, target);
+      poller.add(target);
       this.#length += name.length;
       this.onChange("added");
     }
     target.enter();
     const leave = () => {
       if (!target.leave()) return;
-      target.stop();
-      targets.delete(name);
+      poller.delete(target);
+      byName.delete(name);
       this.#length -= name.length;
       this.onChange("removed");
     };

@@ -1,5 +1,5 @@
 import type { LogEntry } from "../../api/keys.ts";
-import type { HedgerowError } from "../../errors.ts";
+import { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
@@ -10,6 +10,15 @@ import { CommitFeed } from "./commit-feed.ts";
 import { KeyWatch } from "./key-watch.ts";
 import { PrefixWatch } from "./prefix-watch.ts";
 import { WatchTargets } from "./watch-targets.ts";
+
+/** Ends the operation of a watcher that has left. No caller sees it, so all share one error and its stack trace. */
+const LEFT = new HedgerowError("canceled", "watch: the watcher has left");
+
+/** A watcher's operation, and whether its caller has ended it. */
+interface WatchCall {
+  readonly operation: Operation;
+  hasLeft: boolean;
+}
 
 /** Opens a watch. `uses` is disposed when the watch ends. */
 type OpenWatch<T> = (operation: Operation, uses: DisposableStack) => AsyncIterable<T>;
@@ -47,7 +56,7 @@ export class Watchers {
     return this.#start(signal, (operation, uses) => {
       checkUserKey(key, entryLimitsOf(options));
       const { target } = uses.use(this.#targets.useKey(key));
-      return new KeyWatch(key, target, operation, options).versions(fromId);
+      return new KeyWatch(target, operation, options).versions(fromId);
     });
   }
 
@@ -55,7 +64,7 @@ export class Watchers {
     return this.#start(signal, (operation, uses) => {
       checkPrefix(prefix);
       const { target } = uses.use(this.#targets.usePrefix(prefix));
-      return new PrefixWatch(prefix, target, operation, this.options).batches(cursor);
+      return new PrefixWatch(target, operation, this.options).batches(cursor);
     });
   }
 
@@ -71,38 +80,41 @@ export class Watchers {
 
   /** An iterator that ends without an error when the signal aborts or its caller leaves, even during a wait. */
   #start<T>(signal: AbortSignal | undefined, watch: OpenWatch<T>): AsyncIterableIterator<T> {
-    const left = new AbortController();
-    const items = this.#run(signal, left, watch);
-    const end = items.return.bind(items);
+    const { runtime, shutdown } = this.options;
+    // The operation follows no signal, which would cost each watcher a controller and two listeners.
+    const operation = new Operation(runtime.clock, "watch", {}, Infinity, shutdown);
+    const call: WatchCall = { operation, hasLeft: false };
     // A caller that aborts between two items may never ask again.
-    left.signal.addEventListener("abort", () => void end(), { once: true });
+    const leave = (): void => void items.return();
+    const items = this.#run(call, signal, leave, watch);
+    const end = items.return.bind(items);
     items.return = (value) => {
-      left.abort();
+      call.hasLeft = true;
+      operation.cancel(LEFT);
       return end(value);
     };
     return items;
   }
 
   async *#run<T>(
-    caller: AbortSignal | undefined,
-    left: AbortController,
+    call: WatchCall,
+    signal: AbortSignal | undefined,
+    leave: () => void,
     watch: OpenWatch<T>,
   ): AsyncGenerator<T, void, undefined> {
-    const { signal } = left;
-    if (caller?.aborted || signal.aborted) return;
-    const { runtime, shutdown } = this.options;
-    const unfollow = caller && onAbort(caller, () => left.abort());
-    using operation = new Operation(runtime.clock, "watch", { signal }, Infinity, shutdown);
+    if (signal?.aborted) return;
+    const unfollow = signal && onAbort(signal, leave);
+    using operation = call.operation;
     this.#size++;
     try {
       operation.check();
       using uses = new DisposableStack();
       for await (const item of watch(operation, uses)) {
         yield item;
-        if (signal.aborted) return;
+        if (call.hasLeft) return;
       }
     } catch (error) {
-      if (!signal.aborted) throw error;
+      if (!call.hasLeft) throw error;
     } finally {
       this.#size--;
       unfollow?.();

@@ -4,6 +4,7 @@ import {
   NO_APPEND_ID,
   type StoredEntry,
 } from "../../store/ports.ts";
+import { sinceLastPurges, withoutPurged } from "../read/hidden-versions.ts";
 import { PAGE_SIZE } from "../read/page.ts";
 import { READ_LIMITS } from "./watch-target.ts";
 
@@ -34,6 +35,19 @@ export async function readWholeChanges(
     page = { ...next, entries: [...entries, ...next.entries] };
   }
   return page;
+}
+
+/**
+ * Drops the changes that a purge hides. Changes up to the table's end have the tombstones of all such purges, so only
+ * others need a lookup. `more`: they end before the table does.
+ */
+export async function withoutPurgedChanges(
+  store: Pick<LogStore, "lookUp">,
+  changes: readonly StoredEntry[],
+  more: boolean,
+): Promise<readonly StoredEntry[]> {
+  const rows = sinceLastPurges(changes);
+  return more ? await withoutPurged(store, rows, READ_LIMITS) : rows;
 }
 
 /** Index of the first entry that may belong to a transaction which continues after the page; else the page's length. */

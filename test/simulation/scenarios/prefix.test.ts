@@ -227,6 +227,23 @@ test("a cursor before an erased tombstone expires, and a cursor at it continues"
   expect([exact.changes, live.changes]).toEqual([["p/b=v"], ["p/a=v", "p/a deleted", "p/b=v"]]);
 });
 
+test("a quiet prefix's watcher checks the floor only if it was not at the table's end for 50 s", () => {
+  const [leader, node] = start();
+  const [short, long] = [gate(), gate()];
+  const [live, early, late] = [undefined, short.wait, long.wait].map(
+    (consume) => new PrefixWatcher(node, "p/", undefined, consume),
+  ) as [PrefixWatcher, PrefixWatcher, PrefixWatcher];
+  untilSynced(live, early, late);
+  // A floor above all their cursors shows who checks it.
+  erase("other", put(leader, "other").timestamp + 3_600_000_000);
+  story.pass(49_000);
+  short.release();
+  story.pass(2_000);
+  long.release();
+  story.pass(120_000);
+  expect([live.error, early.error, late.error?.code]).toEqual([null, null, "expired"]);
+});
+
 test.each([false, true])(
   "a key's late watcher whose key was erased gets `expired` (noAppend: %p)",
   (noAppend) => {

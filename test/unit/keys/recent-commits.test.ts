@@ -105,6 +105,34 @@ test("a node that asks too late is told of all its keys", async () => {
   expect(await settled(ask(7, ["a"], first))).toMatchObject({ keys: ["a"] });
 });
 
+test("a node that asks for all keys gets each written key of users once, also while it waits", async () => {
+  const { commits } = setUp();
+  const first = await commits.next(7, "all-keys", NOTHING, WAIT_MS);
+  expect(first).toMatchObject({ keys: [], anyKey: true });
+  const waiting = commits.next(7, "all-keys", first, WAIT_MS);
+  commits.add(7, ["__hedgerow/floor"]);
+  expect(await settled(waiting)).toBe("waiting");
+  commits.add(7, ["a", "b", "a"]);
+  commits.add(7, ["c", "__hedgerow/floor", "c"]);
+  const second = await waiting;
+  const third = await commits.next(7, "all-keys", second, WAIT_MS);
+  expect([second.keys, third.keys]).toEqual([["a", "b"], ["c"]]);
+  expect([second.anyKey, third.anyKey]).toEqual([undefined, undefined]);
+});
+
+test.each([
+  ["more keys than the leader remembers", 7, Array<string>(4_097).fill("x")],
+  ["keys too long for a response", 7, Array.from({ length: 300 }, (_, i) => `${i}`.padEnd(4_000))],
+  ["unknown keys", 7, null],
+  ["a commit under another token", 8, ["x"]],
+])("after %s, a node that asks for all keys is told of any key", async (_, token, keys) => {
+  const { commits } = setUp();
+  const first = await commits.next(7, "all-keys", NOTHING, WAIT_MS);
+  commits.add(token, keys);
+  const response = await settled(commits.next(token, "all-keys", first, WAIT_MS));
+  expect(response).toMatchObject({ keys: [], anyKey: true });
+});
+
 test("a wait ends with its timeout, its caller or the term, without leaks", async () => {
   const { commits, ask, timeOut } = setUp();
   const first = await ask(7, ["a"], NOTHING);

@@ -1,0 +1,81 @@
+import type { Operation } from "../../runtime/operation.ts";
+import type { ChangePage, LogStore } from "../../store/ports.ts";
+import { floorOf, readFloorRow } from "../expiry/floor.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { cursorExpiredError, type SnapshotCursor } from "../read/cursor.ts";
+import { PAGE_SIZE } from "../read/page.ts";
+import { isHiddenFrom } from "../read/prefix-rules.ts";
+import { readSnapshot, type SnapshotPart } from "../read/snapshot.ts";
+import { BatchedRead } from "./batched-read.ts";
+import { ReadQueue } from "./read-queue.ts";
+import { type PrefixRead, scanForPrefixes } from "./shared-scan.ts";
+import { READ_LIMITS, type SignalKind } from "./watch-target.ts";
+import { readWholeChanges, withoutPurgedChanges } from "./whole-changes.ts";
+
+/** Limits of shared scans. All watchers of a scan continue in one turn of the event loop, which its size keeps short. */
+const SCAN_BATCHES = { pending: 2, size: 4_000 } as const;
+/** Limits of the reads of the floor, which is one row for all watchers. */
+const FLOOR_BATCHES = { pending: 2, size: SCAN_BATCHES.size } as const;
+
+/**
+ * Makes the reads of all watchers of prefixes on this node. A read of changes skips the rows of all other prefixes, so
+ * many reads at once share one scan.
+ */
+export class WatchedPrefixReader {
+  readonly #store: LogStore;
+  readonly #changes: ReadQueue;
+  /** A queue of its own, so new watchers do not delay the changes of running ones. */
+  readonly #snapshots: ReadQueue;
+  readonly #scans: BatchedRead<PrefixRead, ChangePage | null>;
+  readonly #floor: BatchedRead<null, number>;
+
+  constructor(private readonly options: StoredLogOptions) {
+    const { store } = options;
+    const { clock } = options.runtime;
+    this.#store = store;
+    this.#changes = new ReadQueue(options);
+    this.#snapshots = new ReadQueue(options);
+    this.#scans = new BatchedRead(clock, SCAN_BATCHES, (reads) => scanForPrefixes(store, reads));
+    this.#floor = new BatchedRead(clock, FLOOR_BATCHES, async (reads) => {
+      const floor = floorOf(await readFloorRow(store, READ_LIMITS));
+      return reads.map(() => floor);
+    });
+  }
+
+  /** The next part of a snapshot. The read is dropped if the watcher's operation ends before its turn. */
+  async readSnapshot(
+    prefix: string,
+    from: SnapshotCursor | null,
+    operation: Operation,
+  ): Promise<SnapshotPart> {
+    const read = { what: "watch", prefix, limit: PAGE_SIZE.count, from } as const;
+    const part = await this.#snapshots.run(async () => {
+      operation.check();
+      return await readSnapshot(this.options, read, READ_LIMITS);
+    });
+    if (this.#snapshots.isFull && part.cursor.snapshot === null) await this.#snapshots.gather();
+    return part;
+  }
+
+  /** The visible changes after a position. `signal` is the reason for the read. Throws `expired` beyond the table's end. */
+  async readChanges(prefix: string, after: number, signal: SignalKind): Promise<ChangePage> {
+    const mayShare = signal === "poll" || this.#changes.isFull;
+    if (this.#changes.isFull) await this.#changes.gather();
+    const shared = mayShare ? await this.#scans.read({ prefix, after }) : null;
+    return shared ?? (await this.#changes.run(() => this.#readAlone(prefix, after)));
+  }
+
+  /** The greatest timestamp of a tombstone that may be erased, read after this call. */
+  readFloor(): Promise<number> {
+    return this.#floor.readNow(null);
+  }
+
+  async #readAlone(prefix: string, after: number): Promise<ChangePage> {
+    const page = await readWholeChanges(this.#store, prefix, after);
+    if (page.position < after) {
+      throw cursorExpiredError("watch", "the cursor is beyond the table's end");
+    }
+    const entries = page.entries.filter(({ key }) => !isHiddenFrom(prefix, key));
+    return { ...page, entries: await withoutPurgedChanges(this.#store, entries, page.more) };
+  }
+}

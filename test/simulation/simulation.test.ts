@@ -17,6 +17,7 @@ test("ten runs break no promise, and cover changes of leader, acknowledged, reje
   expect(Math.min(...runs.map((run) => run.acknowledged))).toBeGreaterThan(50);
   expect(Math.min(...runs.map((run) => run.replaced))).toBeGreaterThan(10);
   expect(Math.min(...runs.map((run) => run.watched))).toBeGreaterThan(50);
+  expect(Math.max(...runs.map((run) => run.watchedAmongMany))).toBeGreaterThan(50);
   expect(runs.reduce((sum, run) => sum + run.refused, 0)).toBeGreaterThan(20);
   expect(Math.min(...runs.map((run) => run.locksTaken))).toBeGreaterThan(20);
   expect(Math.min(...runs.map((run) => run.permitsTaken))).toBeGreaterThan(20);

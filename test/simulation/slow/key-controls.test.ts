@@ -1,5 +1,6 @@
 // Controls of the checkers for transactions, deletes, lifetimes and reads by prefix.
 import { describe, setDefaultTimeout, test } from "bun:test";
+import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-feed.ts";
 import type { Commit, LogStore, StoredEntry } from "../../../src/store/ports.ts";
 import { expectFound } from "../control.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -115,6 +116,31 @@ describe("with a database", () => {
       /^watch of .* no state of the table/,
       /^mirror of .* no state of the table/,
       /stays behind the table/,
+    ));
+
+  test("whose lookups of many keys find nothing: watchers among many names stay behind", () =>
+    expectFound(
+      [129],
+      withLog((real) => ({
+        lookUp: async (lookup) => {
+          const found = await real.lookUp(lookup);
+          const isOfWatchers = lookup.keys.length > MAX_LISTED_NAMES;
+          return isOfWatchers ? { ...found, newest: lookup.keys.map(() => null) } : found;
+        },
+      })),
+      / watches rare\/\d+: it saw nothing after/,
+    ));
+
+  test("whose scans of all prefixes find nothing: watchers that share them miss changes", () =>
+    expectFound(
+      [9],
+      withLog((real) => ({
+        changes: async (prefix, ...rest) => {
+          const page = await real.changes(prefix, ...rest);
+          return prefix === "" ? { ...page, entries: [] } : page;
+        },
+      })),
+      /^watch of .*: it missed /,
     ));
 
   test("that repeats a change: so do watchers", () =>

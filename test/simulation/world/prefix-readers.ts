@@ -64,6 +64,11 @@ export class PrefixReaders {
       void this.#mirror(this.#prng.pick(this.cluster.nodes), prefix, 0);
   }
 
+  /** The node's process watches a prefix until the run ends. */
+  watchOn(node: SimulatedNode, prefix: string): void {
+    void this.#watch(node, this.#view("watch", prefix), Infinity, new AbortController().signal);
+  }
+
   isComplete(): boolean {
     return this.#behind().length === 0;
   }

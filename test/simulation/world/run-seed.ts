@@ -18,6 +18,7 @@ import { KeyWorkload } from "./key-workload.ts";
 import { makeLastCalls } from "./last-calls.ts";
 import { LockWorkload } from "./lock-workload.ts";
 import { MAX_DRIFT } from "./machine.ts";
+import { ManyNames, RARE_KEYS } from "./many-names.ts";
 import { DOCUMENTS, OwnerWorkload } from "./owner-workload.ts";
 import { PermitWorkload } from "./permit-workload.ts";
 import { addPromotions, type Replication } from "./postgres.ts";
@@ -63,7 +64,7 @@ export type RunResult = ReturnType<typeof runSeed>;
  * Runs a cluster of five nodes with faults, then without. Checks safety after every event, and progress at the end. Clocks
  * drift in every second seed, every fourth seed has contenders of the Go system, and in every fifth seed keys have
  * owners. Every third seed has transactions, deletes, lifetimes and reads by prefix. In even seeds the rows of a commit
- * share their timestamp.
+ * share their timestamp. In every fifteenth seed some nodes watch many names.
  */
 export function runSeed(seed: number, options: RunOptions = {}) {
   const { faultsMs = 30_000, postgres, hasKeys = seed % 3 === 0, ...clusterOptions } = options;
@@ -98,6 +99,8 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   const locks = new LockWorkload(cluster);
   const permits = new PermitWorkload(cluster);
   const watches = new WatchWorkload(cluster);
+  const hasManyNames = keys !== null && seed % 15 === 9;
+  const manyNames = hasManyNames ? new ManyNames(cluster, keys.readers) : null;
   scheduler.afterEach = () => {
     locks.holders.check();
     permits.holders.check();
@@ -114,6 +117,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   watches.start(workMs, 3);
   owners?.start(workMs, 3, tempo);
   keys?.start(workMs, tempo);
+  manyNames?.start(faultsMs);
   const faults = injectFaults(cluster, faultsMs, tempo, databaseJumps);
   if (go) addGoContenders(cluster, faultsMs);
   if (postgres !== undefined) addPromotions(cluster, postgres, faultsMs);
@@ -149,6 +153,11 @@ export function runSeed(seed: number, options: RunOptions = {}) {
 
   const stored = readAll(cluster, [...KEYS, "last"]);
   scheduler.runUntilDone(scheduler.now + WATCHED_MS, () => watches.isComplete(stored));
+  if (manyNames !== null) {
+    const rare = readAll(cluster, RARE_KEYS);
+    scheduler.runUntilDone(scheduler.now + WATCHED_MS, () => manyNames.watches.isComplete(rare));
+    violations.push(...manyNames.watches.check(rare));
+  }
   // Callers may have read versions that a promotion lost, so the history of such a key is not linearizable.
   const { lostVersions } = observer;
   const kept = new Map([...stored].filter(([key]) => !lostVersions.has(key)));
@@ -191,6 +200,8 @@ export function runSeed(seed: number, options: RunOptions = {}) {
     unknown: workload.puts.filter(isUnknown).length,
     gets: workload.gets.length,
     watched: watches.seen,
+    /** Versions that the watchers of many names received. */
+    watchedAmongMany: manyNames?.watches.seen ?? 0,
     /** Acknowledged updates through the owners of keys, and senders that gave up. */
     updates: owners?.acknowledged.size ?? 0,
     keys: keys?.counts ?? null,

@@ -56,7 +56,12 @@ export class WatchWorkload {
 
   /** Every node watches all versions of a key until the run ends. */
   watchEverywhere(key: string): void {
-    for (const node of this.cluster.nodes) this.#watch(node, key, "", 0);
+    for (const node of this.cluster.nodes) this.watchOn(node, key);
+  }
+
+  /** The node's process watches all versions of a key until the run ends. */
+  watchOn(node: SimulatedNode, key: string): void {
+    this.#watch(node, key, "", 0);
   }
 
   /** Whether the running watchers have received the newest versions of their keys. */

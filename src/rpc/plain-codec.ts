@@ -248,6 +248,7 @@ const SCALAR_TYPES: Partial<Record<ScalarType, PlainType>> = {
   [ScalarType.INT32]: "int32",
   [ScalarType.UINT32]: "uint32",
   [ScalarType.INT64]: "int64",
+  [ScalarType.UINT64]: "int64", // both have the same bytes up to 2^32 - 1
   [ScalarType.DOUBLE]: "double",
 };
 

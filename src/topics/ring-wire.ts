@@ -4,8 +4,8 @@ import {
   type RingUpdate,
   RingUpdateSchema,
 } from "../gen/hedgerow/v1/topics_pb.ts";
-import { decode, encode } from "../rpc/codec.ts";
-import { PlainCodec } from "../rpc/plain-codec.ts";
+import { decode } from "../rpc/codec.ts";
+import { encodeFast, PlainCodec } from "../rpc/plain-codec.ts";
 import type { StreamKind } from "../rpc/port.ts";
 
 /** A node opens one such stream to each member. Its messages have at most the size of a Publish request. */
@@ -40,8 +40,7 @@ type UpdateFields =
   { entry: Publication } | { position: RingCursor; idleMs: number } | { drained: true };
 
 export function encodeRingUpdate(update: UpdateFields): Uint8Array {
-  const plain = PlainCodec.of(RingUpdateSchema).encode(update);
-  return plain ?? encode(RingUpdateSchema, update as MessageInitShape<typeof RingUpdateSchema>);
+  return encodeFast(RingUpdateSchema, update as MessageInitShape<typeof RingUpdateSchema>);
 }
 
 /** The result shares no memory with `bytes`. Throws `invalid_argument`. */

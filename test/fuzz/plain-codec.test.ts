@@ -3,7 +3,10 @@ import { type DescMessage, toBinary } from "@bufbuild/protobuf";
 import { file_hedgerow_v1_broadcasts } from "../../src/gen/hedgerow/v1/broadcasts_pb.ts";
 import { file_hedgerow_v1_claims } from "../../src/gen/hedgerow/v1/claims_pb.ts";
 import { file_hedgerow_v1_gossip } from "../../src/gen/hedgerow/v1/gossip_pb.ts";
-import { file_hedgerow_v1_hedgerow } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  file_hedgerow_v1_hedgerow,
+  PublishRequestSchema,
+} from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import {
   CommitRequestSchema,
   CommitResponseSchema,
@@ -43,6 +46,14 @@ function plainResponse(prng: Prng): Uint8Array {
   });
 }
 
+function plainPublish(prng: Prng): Uint8Array {
+  return encode(PublishRequestSchema, {
+    messages: listOf(prng, () => ({ topic: "room", data: new Uint8Array(prng.int(150)) })),
+    publisher: "client",
+    sequence: prng.pick([1n, 2n ** 32n - 1n, 2n ** 32n, 2n ** 64n - 1n]),
+  });
+}
+
 /** The decoded message, encoded again, or the code of the error. */
 function outcomeOf(read: typeof decode, schema: DescMessage, bytes: Uint8Array): string {
   try {
@@ -55,6 +66,7 @@ function outcomeOf(read: typeof decode, schema: DescMessage, bytes: Uint8Array):
 for (const [schema, plain] of [
   [CommitRequestSchema, plainRequest],
   [CommitResponseSchema, plainResponse],
+  [PublishRequestSchema, plainPublish],
 ] as const) {
   test(`any bytes of a ${schema.name} give the same message or error as with protobuf's codec`, async () => {
     const arePlain = await rounds(1_000, (prng) => {

@@ -90,7 +90,7 @@ export const RingOpeningSchema: GenMessage<RingOpening> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_topics, 2);
 
 /**
- * Has one of `entry`, `position` and `drained`. It uses no oneof and no uint64, since those need the slower codec.
+ * Has one of `entry`, `position` and `drained`. A oneof would need the slower codec.
  *
  * @generated from message hedgerow.v1.RingUpdate
  */

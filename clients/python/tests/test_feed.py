@@ -62,7 +62,7 @@ def test_many_watches_start_in_batches_and_share_one_feed(
     monkeypatch.setattr("hedgerow._call_queue.LATE_AFTER", LONG)
     keys, in_progress = [f"many/{number}" for number in range(1100)], list[int]()
     asyncio.run(main())
-    assert max(in_progress) <= 512
+    assert max(in_progress) <= 256
     assert (len(proxy.bodies_of("WatchFeed")), proxy.bodies_of("WatchLog")) == (1, [])
     assert len(proxy.bodies_of("Get")) + len(proxy.bodies_of("BatchReads")) < 100
 
@@ -99,7 +99,7 @@ def test_without_a_node_the_watches_that_wait_for_their_first_read_fail_with_the
 
     attempts: list[None] = []
     asyncio.run(main())
-    assert len(attempts) == 512
+    assert len(attempts) == 256
 
 
 def test_a_canceled_task_leaves_no_item_although_its_exception_is_kept(proxy: StreamingProxy) -> None:

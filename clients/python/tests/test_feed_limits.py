@@ -7,6 +7,8 @@ import pytest
 from nodes import Node, connect_async
 
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
+from hedgerow._pacer import Pacer
+from hedgerow._stream_attempt import Pause
 from hedgerow._stream_kinds import KEY
 
 pytestmark = pytest.mark.usefixtures("long_stream_silence")
@@ -58,6 +60,24 @@ def test_a_consumer_with_unread_messages_gives_other_tasks_their_turns(
     turns: list[None] = []
     asyncio.run(main())
     assert len(turns) >= 10
+
+
+@pytest.mark.parametrize(("back_off", "waiters", "seconds"), [(1, 1000, 1), (1, 11_000, 2), (0, 11_000, 0.05)])
+def test_a_back_off_grows_with_the_number_of_its_watches(
+    back_off: float, waiters: int, seconds: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def main() -> None:
+        pause, pacer = Pause(back_off), Pacer(asyncio.get_running_loop())
+        for _ in range(waiters):
+            pause.wait(pacer)
+        clock[0] = seconds - 0.01
+        assert not pause.is_over
+        clock[0] = seconds + 0.01
+        assert pause.is_over
+
+    clock = [0.0]
+    monkeypatch.setattr("hedgerow._stream_attempt.now", lambda: clock[0])
+    asyncio.run(main())
 
 
 def test_a_value_with_one_emoji_counts_the_four_bytes_that_python_needs_for_each_character() -> None:

@@ -1,6 +1,7 @@
 """Topics at a real node."""
 
 import asyncio
+import contextvars
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -8,9 +9,10 @@ from pathlib import Path
 
 import pytest
 from attached import attach, attach_node, eventually
-from nodes import Node, connect_async, program, raises
+from nodes import LONG, Node, connect_async, program, raises
 from streaming_proxy import streaming_proxy
 
+import hedgerow
 from hedgerow import Cluster, TopicMessage
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 
@@ -66,6 +68,24 @@ def test_a_canceled_publish_is_not_sent_from_the_queue_and_aborts_no_request(nod
         (1, [b"in flight"]),
         (2, [b"kept"]),
     ]
+
+
+def test_each_message_travels_with_the_token_of_its_callers_context(node: Node) -> None:
+    async def main() -> None:
+        async def publish(name: str) -> None:
+            token.set(name)
+            await cluster.publish("tokens", name)
+
+        async with hedgerow.connect_async(proxy.url, token=token.get, timeout=LONG) as cluster:
+            await asyncio.gather(*map(publish, "aab"))
+
+    token = contextvars.ContextVar[str]("token")
+    with streaming_proxy(node) as proxy:
+        asyncio.run(main())
+    assert [
+        (each.headers["authorization"], [message.data for message in pb.PublishRequest.from_binary(each.body).messages])
+        for each in proxy.requests
+    ] == [("Bearer a", [b"a", b"a"]), ("Bearer b", [b"b"])]
 
 
 def test_each_forked_child_is_a_publisher_of_its_own_unless_its_parent_has_called(node: Node) -> None:

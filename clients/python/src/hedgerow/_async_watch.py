@@ -25,7 +25,7 @@ _Until = asyncio.Event | threading.Event | None
 class AsyncWatch(Generic[Item]):
     """An iterator that starts at `async with`, or else at its first item. It ends with `close` or its `until`.
 
-    Within `async with` a canceled read, as by `asyncio.wait_for`, changes nothing. Without it, the node stops sending
+    Within `async with` a canceled read, as by `wait_for`, changes nothing. Without it, the node stops sending
     until the next read: a watch then continues at its position, and a subscription after a gap.
     """
 

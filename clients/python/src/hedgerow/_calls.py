@@ -2,7 +2,7 @@
 
 import asyncio
 import contextvars
-from collections.abc import Awaitable, Coroutine, Sequence
+from collections.abc import Awaitable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, cast
 
@@ -146,13 +146,22 @@ class Calls:
     def timeout_of(self, given: Seconds | None) -> float:
         return self.timeout if given is None else seconds_of("timeout", given, maximum=MAX_DURATION)
 
-    async def attempt(self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float) -> Response:
-        """Calls the current address once. Fails over to the next address after a transient error."""
+    async def attempt(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        headers: Mapping[str, str] | None = None,
+    ) -> Response:
+        """Calls the current address once. Fails over to the next address after a transient error.
+
+        `headers` are those of the callers for whom this task sends the request.
+        """
         connection, sent_at = self.connection, now()
         if not self.closed.is_aborted:
             self.blocks.watch(sent_at + timeout)
         try:
-            return await connection.call(method, request, timeout, self.closed)
+            return await connection.call(method, request, timeout, self.closed, headers)
         except HedgerowError as error:
             self._handle_failure(connection, request, error, sent_at, timeout)
             raise

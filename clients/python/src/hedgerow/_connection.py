@@ -84,10 +84,15 @@ class Connection:
         self._service: Service | None = None
 
     async def call(
-        self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float, closed: Signal
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        closed: Signal,
+        given_headers: Mapping[str, str] | None,
     ) -> Response:
         """Makes one attempt on the running loop. `closed` interrupts it."""
-        service, headers = self.service(), self.headers()
+        service, headers = self.service(), self.headers() if given_headers is None else given_headers
 
         async def send_alone(timeout: float) -> Response:
             try:

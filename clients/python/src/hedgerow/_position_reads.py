@@ -15,10 +15,10 @@ from ._types import Entry
 NO_APPEND_ID = "-"
 """Id of the version that `no_append` overwrites. No stream can start after it."""
 
-_WAVE = 256
-"""Number of waiting reads that start together. They fill one batch."""
-_MAX_IN_PROGRESS = 2 * _WAVE
-"""The node works on one batch while the next travels. Each further batch would open a connection."""
+_MAX_IN_PROGRESS = 256
+"""These reads fill one batch. Each further batch would open a connection."""
+_MAX_STRAGGLERS = 16
+"""Reads in progress at which the waiting ones start, all together. So a slow read holds up no others."""
 _MAX_ALONE = 4
 """Maximum reads in requests of their own. No batch carries a large value, or two versions."""
 
@@ -72,14 +72,14 @@ class PositionReads:
 
     def _end_turn(self) -> None:
         self._in_progress -= 1
-        if self._in_progress <= _MAX_IN_PROGRESS - _WAVE:
+        if self._in_progress <= _MAX_STRAGGLERS:
             while self._waiters and self._in_progress < _MAX_IN_PROGRESS:
                 if not (waiter := self._waiters.popleft()).done():
                     self._in_progress += 1
                     waiter.set_result(None)
 
     def _fail_waiters(self, error: HedgerowError) -> None:
-        """No read has succeeded for a whole timeout. Otherwise each wave would wait that long again."""
+        """No read has succeeded for a whole timeout. Otherwise each batch would wait that long again."""
         while self._waiters:
             if not (waiter := self._waiters.popleft()).done():
                 waiter.set_result(error)

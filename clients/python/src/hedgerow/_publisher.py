@@ -1,9 +1,10 @@
-"""Sends a client's messages to topics, in their order. "Publishing" in src/client/DESIGN.md has the rules."""
+"""Sends a client's messages to topics, in their order. src/client/DESIGN.md has the rules."""
 
 import asyncio
 import contextvars
 import secrets
 from collections import OrderedDict
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 
@@ -34,6 +35,8 @@ class _Publication:
 
     message: pb.TopicMessage
     size: int
+    headers: Mapping[str, str]
+    """Read in the call, since a token function may depend on the caller's context."""
     deadline: float
     outcome: asyncio.Future[HedgerowError | None]
     timer: Timer | None = None
@@ -69,8 +72,8 @@ class Publisher:
         if self._queued_bytes + size > _MAX_QUEUED_BYTES:
             problem = f"the queue of this client's messages is full, at {_MAX_QUEUED_BYTES} bytes"
             raise HedgerowError("overloaded", f"{problem}: check that the node runs, or publish less at once")
-        outcome = asyncio.get_running_loop().create_future()
-        call = _Publication(pb.TopicMessage(topic=topic, data=data), size, now() + timeout, outcome)
+        message, headers = pb.TopicMessage(topic=topic, data=data), self._calls.connection.headers()
+        call = _Publication(message, size, headers, now() + timeout, asyncio.get_running_loop().create_future())
         self._enqueue(call)
         if self._sending is None:
             # In an empty context, the requests join no caller's trace.
@@ -121,12 +124,12 @@ class Publisher:
         self._sending = None
 
     def _take_calls(self) -> list[_Publication]:
-        """Returns the calls of the next request."""
+        """Returns the calls of the next request. Calls with different tokens never share one."""
         calls: list[_Publication] = []
         time, size = now(), 0
         while self._queued and len(calls) < _MAX_REQUEST_MESSAGES:
             call = next(iter(self._queued))
-            if size + call.size > _MAX_REQUEST_BYTES:
+            if size + call.size > _MAX_REQUEST_BYTES or (calls and call.headers != calls[0].headers):
                 break
             self._dequeue(call)
             if time >= call.deadline:
@@ -150,7 +153,7 @@ class Publisher:
         )
         self._in_flight = calls
         try:
-            await self._calls.attempt(Service.publish, request, timeout)
+            await self._calls.attempt(Service.publish, request, timeout, calls[0].headers)
             error = None
         except HedgerowError as failure:
             is_missing = failure.code == "not_supported"

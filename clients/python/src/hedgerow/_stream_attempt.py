@@ -16,6 +16,8 @@ from ._wire_errors import interrupted_error
 
 _MIN_REOPEN_DELAY = 0.05
 """Minimum seconds between two streams. A node that ends each stream at once must cause no busy loop."""
+_FREE_WAITERS, _SECONDS_PER_WAITER = 1000, 0.0001
+"""Each further waiter lengthens a back-off by twice the cost of its attempt. Else an outage would occupy a core."""
 
 
 class Pause:
@@ -33,9 +35,15 @@ class Pause:
 
     def wait(self, pacer: Pacer) -> asyncio.Future[None]:
         if not self._waiters:
-            Timer(self._due_at - now(), lambda: self._end(pacer))
+            self._end_later(pacer)
+        elif len(self._waiters) >= _FREE_WAITERS and self.seconds > 0:
+            self._due_at += _SECONDS_PER_WAITER
         self._waiters.append(waiter := pacer.loop.create_future())
         return waiter
+
+    def _end_later(self, pacer: Pacer) -> None:
+        due_at = self._due_at
+        Timer(due_at - now(), lambda: self._end(pacer) if self._due_at == due_at else self._end_later(pacer))
 
     def _end(self, pacer: Pacer) -> None:
         self._due_at = now()  # a timer may be a little early

@@ -2,7 +2,8 @@
 
 import math
 from collections.abc import Awaitable
-from typing import Literal
+from datetime import datetime
+from typing import Literal, NamedTuple
 
 from ._errors import HedgerowError
 from ._freshness import StreamFreshness
@@ -16,6 +17,18 @@ from ._timers import time_limit
 from ._types import Batch, Entry
 
 
+class _Version(NamedTuple):
+    """An entry without its value, which thousands of watches must not keep. Versions compare in their order."""
+
+    timestamp: datetime
+    id: str
+    deleted: bool
+
+
+def _version_of(entry: Entry) -> _Version:
+    return _Version(entry.timestamp, entry.id, entry.deleted)
+
+
 class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
     """The position in a key's versions."""
 
@@ -24,7 +37,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
         self._key = key
         self._after = from_id or ""
         self._position: Literal["unread", "known", "erased"] = "unread" if from_id is None else "known"
-        self._newest: Entry | None = None
+        self._newest: _Version | None = None
         self._reading: time_limit | None = None
 
     def take(self) -> Entry | None:
@@ -59,9 +72,10 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
 
     def _advance(self, entry: Entry) -> bool:
         """Returns whether the version is new."""
-        if self._newest and (entry.timestamp, entry.id) <= (self._newest.timestamp, self._newest.id):
+        version = _version_of(entry)
+        if self._newest and version <= self._newest:
             return False
-        self._newest = entry
+        self._newest = version
         if entry.id != NO_APPEND_ID:
             self._after = entry.id
         return True
@@ -77,7 +91,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
         if self._position == "erased":
             self._skip_erased(newest)
         else:
-            self._newest = newest[0] if newest else None
+            self._newest = _version_of(newest[0]) if newest else None
             self._after = next((entry.id for entry in newest if entry.id != NO_APPEND_ID), "")
         self._position = "known"
         self._note_heartbeat()

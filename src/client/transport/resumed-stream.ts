@@ -30,6 +30,8 @@ export interface Resumable<I extends DescMessage, O extends DescMessage> {
   readonly firstResponseMs?: number | undefined;
   /** Replaces the error of an attempt that has no response. */
   attemptError?(error: HedgerowError): HedgerowError;
+  /** The failure that a stream's regular end stands for, once a node has responded. Default: the watch ends. */
+  endError?(): HedgerowError;
 }
 
 /**
@@ -60,6 +62,7 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
       const { stream } = opened;
       options.onHeader?.(stream.header);
       for (let response = opened.first; response !== "reopen"; response = await stream.next()) {
+        if (response === "ended" && isEstablished && watch.endError) throw watch.endError();
         if (response === "ended") return;
         isEstablished = true;
         refusals = 0;

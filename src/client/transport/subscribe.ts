@@ -42,6 +42,9 @@ export async function* subscribe(
     deadline: clock.now() + timeoutMs,
     firstResponseMs: confirmationMs,
     attemptError,
+    // A gateway that drains may end the stream without an error.
+    endError: () =>
+      new HedgerowError("unavailable", "subscribe: the stream has ended: subscribe again"),
   };
   for await (const response of resumedStream(calls, clock, stream, options)) {
     const previous = state;
@@ -55,7 +58,8 @@ export async function* subscribe(
 /** An older release takes each unknown method for a write, and forbids it to a read-only token. */
 function lacksTopics({ code, message }: HedgerowError): boolean {
   return (
-    code === "not_supported" || (code === "forbidden" && /Subscribe needs a token/.test(message))
+    code === "not_supported" ||
+    (code === "forbidden" && message.includes("HedgerowService/Subscribe "))
   );
 }
 

@@ -3,7 +3,6 @@ import type { Call, Case, RequestStep, Response, Step } from "../case.ts";
 import { DONE, MAYBE_DONE, unknownMethodErrors } from "./responses.ts";
 
 const MAX_MESSAGE_BYTES = 256 * 1_024;
-const OLDER_NODES = unknownMethodErrors("Publish");
 
 /** Each call has its own topic, which is also its name. */
 const publish = (topic: string, more: { bytes?: number; timeoutMs?: number } = {}): Call => ({
@@ -72,10 +71,10 @@ const QUEUE: readonly Case[] = [
     ],
   })),
   {
-    name: "a request has at most 1 MiB of topics and data, and the rest follows in order",
+    name: "a request has at most 1 MiB, with 64 bytes more for each message, and the rest follows in order",
     steps: [
       IN_FLIGHT,
-      [..."uvwx"].map((topic) => publish(topic, { bytes: MAX_MESSAGE_BYTES })),
+      [..."uvwx"].map((topic) => publish(topic, { bytes: MAX_MESSAGE_BYTES - 10 })),
       publish("y"),
       FIRST_ENDS,
       [request(2, [..."uvw"], DONE), ...succeed(..."uvw")],
@@ -163,8 +162,8 @@ const SEQUENCES: readonly Case[] = [
       [request(2, ["x"], DONE, { to: "b", afterMs: { min: 0, max: 500 } }), ...succeed("x")],
     ],
   },
-  ...[OLDER_NODES.later, OLDER_NODES.oldest].map((respond): Case => ({
-    name: `after ${respond.error} from an older release, publish fails with not_supported, and names the fix`,
+  ...Object.entries(unknownMethodErrors("Publish")).map(([node, respond]): Case => ({
+    name: `after ${respond.error} from ${node}, publish fails with not_supported, and names the fix`,
     steps: [
       [publish("x"), request(1, ["x"], respond)],
       { fails: "not_supported", saying: "update", afterMs: 0 },

@@ -46,18 +46,12 @@ export const REFUSALS: readonly Response[] = [
   ...["unimplemented", "permission_denied"].map((gatewayError) => ({ gatewayError })),
 ];
 
-/** The errors with which older releases refuse a method that they lack. */
-export function unknownMethodErrors(
-  method: Method,
-): Readonly<Record<"later" | "oldest" | "readOnly", NodeError>> {
-  const path = `/hedgerow.v1.HedgerowService/${method}`;
+/** The errors with which older releases refuse a method that they lack, by the node that sends each. */
+export function unknownMethodErrors(method: Method): Readonly<Record<string, NodeError>> {
+  const saying = `nothing is served at /hedgerow.v1.HedgerowService/${method}`;
   return {
-    later: { error: "not_supported", saying: `nothing is served at ${path}` },
-    oldest: { error: "not_found", saying: `nothing is served at ${path}` },
-    readOnly: {
-      error: "forbidden",
-      saying: `${path} needs a token with write access: use one that the node lists as rw`,
-    },
+    "an older release": { error: "not_supported", saying },
+    "the oldest release": { error: "not_found", saying },
   };
 }
 

@@ -1,9 +1,21 @@
 // The subscriptions of topics in src/client/DESIGN.md.
-import type { Case, Step } from "../case.ts";
+import type { Case, NodeError, Step } from "../case.ts";
 import { messages, subscribed, wake, yields } from "./items.ts";
 import { unknownMethodErrors } from "./responses.ts";
 
-const OLDER_NODES = Object.values(unknownMethodErrors("Subscribe"));
+const PATH = "/hedgerow.v1.HedgerowService/Subscribe";
+/** An older release takes each unknown method for a write. */
+const OLDER_NODES = Object.entries<NodeError>({
+  ...unknownMethodErrors("Subscribe"),
+  "an older release with a read-only token": {
+    error: "forbidden",
+    saying: `${PATH} needs a token with write access: use one that the node lists as rw`,
+  },
+  "the oldest release with a read-only token": {
+    error: "forbidden",
+    saying: `${PATH} is not for read-only tokens: use one that its node lists as rw`,
+  },
+});
 
 const CONFIRMATIONS: readonly Case[] = [
   {
@@ -42,8 +54,8 @@ const CONFIRMATIONS: readonly Case[] = [
       [{ aborts: "t", afterMs: 0 }, { passMs: 20_000 }],
     ],
   },
-  ...OLDER_NODES.map((respond): Case => ({
-    name: `after ${respond.error} from an older release, subscribe fails with not_supported, and names the fix`,
+  ...OLDER_NODES.map(([node, respond]): Case => ({
+    name: `after ${respond.error} from ${node}, subscribe fails with not_supported, and names the fix`,
     steps: [
       { whenever: "WatchFeed", respond: { error: respond.error } },
       { call: "subscribe", key: "t" },
@@ -133,8 +145,8 @@ const OUTAGES: readonly Case[] = [
       [{ request: "Subscribe", to: "a", respond: messages(["2"]) }, ...yields("t", "gap", "2")],
     ],
   },
-  ...OLDER_NODES.map((respond): Case => ({
-    name: `after ${respond.error} from an older release, a confirmed subscription continues at the next address`,
+  ...OLDER_NODES.map(([node, respond]): Case => ({
+    name: `after ${respond.error} from ${node}, a confirmed subscription continues at the next address`,
     client: { addresses: 3 },
     steps: [
       subscribed(),
@@ -144,6 +156,13 @@ const OUTAGES: readonly Case[] = [
       [{ request: "Subscribe", to: "c", respond: messages() }, ...yields("t", "gap")],
     ],
   })),
+  {
+    name: "after a stream that ends without an error, a subscription continues with a gap",
+    steps: [
+      [...subscribed(), { respondTo: "t", respond: { message: {}, next: "end" } }],
+      [{ request: "Subscribe", respond: messages(["1"]) }, ...yields("t", "gap", "1")],
+    ],
+  },
   {
     name: "while all nodes are of an older release, a confirmed subscription goes on trying, and warns once",
     steps: [

@@ -11,12 +11,14 @@ import {
   RELEASED_DRIVERS,
 } from "./client-trial/drivers.ts";
 import { expectSymptom } from "./client-trial/expect-symptom.ts";
-import { lateGrant, lateRenewal } from "./client-trial/faults.ts";
+import { lateGrant, lateRenewal, refusedConnections } from "./client-trial/faults.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/races.ts";
 import { silentConfirmation } from "./client-trial/silent-confirmation.ts";
 
 const TIMEOUT_MS = 600_000;
+/** A node reports a missing message within 5 s. */
+const GAP_MS = 6_000;
 /** The clients of 57a2479a share no requests, so they are no controls of the batches. */
 const UNBATCHED_RACES = { ...SHORT_RACES, ...(LONG && LONG_RACES) };
 const RACES = { ...UNBATCHED_RACES, ...BATCH_RACES };
@@ -42,10 +44,15 @@ function expectLoses(
 }
 
 test.concurrent(
-  "control: a client that counts its lease from the reply works beyond it, and beside the next holder",
+  "control: a client that counts its lease from the reply works beyond it and beside the next holder, and one that resumes wrongly misses versions and messages",
   async () => {
     using _ = await clusterPermit();
     await using trial = await ClientTrial.start(commandOf("control"));
+    const missed = /(?=.*the key gave)(?=.*the prefix gave)(?=.*is missing without a gap)/s;
+    await expectSymptom(missed, async () => {
+      await refusedConnections(trial, await trial.holder());
+      return [...(await trial.violations()), ...(await trial.topicViolations(GAP_MS))];
+    });
     for (const [fault, symptom] of [
       [lateRenewal, /ms after the lease of its last request/],
       [lateGrant, /ms after the next holder began/],

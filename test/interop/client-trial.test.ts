@@ -32,7 +32,8 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
     const stopwatch = new Stopwatch();
     await act();
     await trial.recovered();
-    expect(await trial.violations(), name).toEqual([]);
+    const violations = await Promise.all([trial.violations(), trial.topicViolations()]);
+    expect(violations.flat(), name).toEqual([]);
     unlessStalled(stopwatch.read(), MARGIN_MS, () =>
       expect([...trial.lateSignals(), ...trial.lateWaits(MARGIN_MS)], name).toEqual([]),
     );
@@ -52,7 +53,14 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
     }
     throw error;
   }
-  const [duration] = await Promise.all([trial.progressed(), trial.sharedAllKinds()]);
+  const [duration, slowConsumers] = await Promise.all([
+    trial.progressed(),
+    trial.slowConsumerViolations(),
+    trial.sharedAllKinds(),
+  ]);
+  expect(slowConsumers).toEqual([]);
+  // The first recovery is the start. After some faults a client may rightly use single streams.
+  expect(trial.counts()["recoveries in feeds"]).toBeGreaterThan(1);
   expect(await trial.historyViolations()).toEqual([]);
   expectWithin("each kind of call succeeds", duration, DEFAULT_TIMEOUT_MS);
   return { faults: faults.length, ...trial.counts() };
@@ -60,7 +68,7 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
 
 for (const driver of Object.keys(DRIVERS)) {
   test.concurrent(
-    `${driver}: under each fault, a lock has one holder, watches are whole, puts and jobs happen once, calls are linearizable, and all work again afterwards`,
+    `${driver}: under each fault, a lock has one holder, watches are whole, messages arrive or have a gap, puts and jobs happen once, calls are linearizable, and all work again afterwards`,
     async () => {
       const totals: Record<string, number> = {};
       for (const seed of seeds(ROUNDS)) {

@@ -32,13 +32,14 @@ export interface GoClientVariant {
   readonly flags?: readonly string[];
 }
 
-/** Builds a file that imports the client, unless prebuild.ts has. Returns the binary's path. */
+/** Builds a program that imports the client, unless prebuild.ts has. Returns the binary's path. */
 export async function buildGoProgram(
-  path: string,
+  files: string | readonly [string, ...string[]],
   { name, folder, flags = [] }: GoClientVariant = { name: "current", folder: GO_CLIENT },
 ): Promise<string> {
+  const path = typeof files === "string" ? files : files[0];
   const binary = join(GO_OUTPUT, `${basename(dirname(path))}-${basename(path, ".go")}-${name}`);
-  await $`flock ${path} go build -buildvcs=false -ldflags=-w ${flags} -o ${binary} ${path}`
+  await $`flock ${path} go build -buildvcs=false -ldflags=-w ${flags} -o ${binary} ${files}`
     .cwd(folder)
     .quiet()
     .catch((error: $.ShellError) => Promise.reject(new Error(`go build: ${error.stderr}`)));

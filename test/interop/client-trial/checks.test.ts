@@ -10,6 +10,7 @@ import {
   putErrors,
   scheduleErrors,
   successions,
+  topicErrors,
   watchErrors,
 } from "./checks.ts";
 import { failingCalls } from "./every-call.ts";
@@ -31,8 +32,8 @@ test("control: each check finds its violation", () => {
   expect(overlaps([worked("a", 10), worked("b", 5), worked("a", 0)])).toEqual([]);
   expect(overlaps([worked("a", 9), worked("a", 0)])).toHaveLength(1);
 
-  expect(watchErrors(["1", "3"], ["1", "2", "3"])).toHaveLength(1);
-  expect(watchErrors(["1", "1"], ["1", "2"])).toHaveLength(1);
+  expect(watchErrors("", ["1", "3"], ["1", "2", "3"])).toHaveLength(1);
+  expect(watchErrors("", ["1", "1"], ["1", "2"])).toHaveLength(1);
   expect(putErrors([{ event: "put", value: "1" }], ["1", "1"])).toHaveLength(1);
   expect(putErrors([{ event: "put", value: "1" }], [])).toHaveLength(1);
   expect(putErrors([{ event: "put", value: "1", error: "unavailable" }], ["1"])).toHaveLength(1);
@@ -45,6 +46,28 @@ test("control: each check finds its violation", () => {
   expect(scheduleErrors([first, second], [ok])).toHaveLength(1);
   expect(scheduleErrors([first, second], [{ ...ok, attempt: 2 }])).toEqual([]);
   expect(scheduleErrors([], [ok])).toHaveLength(1);
+});
+
+test.each([
+  ["a 1, b 1, a 2, a 3", []],
+  ["a 1, gap, a 1, a 2, b 1, a 3, a 5", []],
+  ["a 1, b 1, a 3, gap", []],
+  ["a 1, b 1, a 3", ["message a 2 is missing without a gap"]],
+  ["a 1, gap, b 1, a 2", ["message a 3 is missing without a gap"]],
+  ["a 1, b 1, a 3, a 2, gap", ["message a 2 came after a 3"]],
+  ["a 1, a 1, b 1, a 2, a 3", ["message a 1 came after a 1"]],
+  ["a 1, b 1, a 2, a 3, a 4", ["message a 4 came, but failed with unavailable"]],
+  ["a 1, b 1, a 2, a 3, c 1", ["message c 1 was never published"]],
+])("control: a subscriber with the elements %s has the violations %j", (elements, errors) => {
+  const messages = [
+    { publisher: "a", value: "a 1", outcome: "ok", earlierElements: 0 },
+    { publisher: "b", value: "b 1", outcome: "ok", earlierElements: 0 },
+    { publisher: "a", value: "a 2", outcome: "ok", earlierElements: 1 },
+    { publisher: "a", value: "a 3", outcome: "ok", earlierElements: 2 },
+    { publisher: "a", value: "a 4", outcome: "unavailable", earlierElements: 2 },
+    { publisher: "a", value: "a 5", outcome: "timeout", earlierElements: 2 },
+  ];
+  expect(topicErrors(elements.split(", "), messages)).toEqual(errors);
 });
 
 test("control: a late end of a wait, and a process that has ended are found", () => {

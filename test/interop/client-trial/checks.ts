@@ -1,5 +1,5 @@
 // What every client promises, checked on the events of DRIVER.md. Each check returns its violations.
-import { NOTHING_DONE } from "../../process/faults/failure.ts";
+import { DEFECTS, NOTHING_DONE } from "../../process/faults/failure.ts";
 
 export type DriverEvent =
   | { readonly event: "held" | "working" | "lost"; readonly token: string; readonly at: number }
@@ -9,6 +9,7 @@ export type DriverEvent =
   | { readonly event: "put"; readonly value: string; readonly error?: string }
   | { readonly event: "version"; readonly value: string }
   | { readonly event: "change"; readonly key: string; readonly value: string }
+  | { readonly event: "element"; readonly label: string; readonly value: string }
   | { readonly event: "ran"; readonly time: number; readonly attempt: number };
 
 /** An entry of the schedule's history. `time`: milliseconds since the epoch. */
@@ -26,6 +27,16 @@ export interface FailedWait {
   readonly end: "timeout" | "cancellation";
   /** Milliseconds from that limit to the call's return. Negative if it returned before. */
   readonly lateMs: number;
+}
+
+/** A call of `publish`, as one subscriber sees it. */
+export interface PublishedMessage {
+  readonly publisher: string;
+  readonly value: string;
+  /** "ok", "pending", or the code of the call's error. */
+  readonly outcome: string;
+  /** Number of the subscriber's elements that are known to precede the call. */
+  readonly earlierElements: number;
 }
 
 /** Milliseconds by which a wait may outlast its timeout or cancellation. */
@@ -88,9 +99,58 @@ export function overlaps(events: readonly DriverEvent[]): string[] {
 }
 
 /** `seen` is the beginning of `history`, without a gap or repetition. Both are oldest first. */
-export function watchErrors(seen: readonly string[], history: readonly string[]): string[] {
+export function watchErrors(
+  watch: string,
+  seen: readonly string[],
+  history: readonly string[],
+): string[] {
   const i = seen.findIndex((value, at) => value !== history[at]);
-  return i === -1 ? [] : [`a watch gave ${seen[i]} instead of ${history[i]}`];
+  return i === -1 ? [] : [`${watch} gave ${seen[i]} instead of ${history[i]}`];
+}
+
+/**
+ * Each acknowledged message is among the `elements`, or a gap has come since its call began. A refused message never
+ * comes. Between two gaps each publisher's messages come once and in order: after a gap, another node may repeat some.
+ * `messages` are in the order of their calls, which all follow the subscription.
+ */
+export function topicErrors(
+  elements: readonly string[],
+  messages: readonly PublishedMessage[],
+): string[] {
+  const received = new Set(elements);
+  const lastGap = elements.lastIndexOf("gap");
+  const outcomeErrors = messages.flatMap(({ value, outcome, earlierElements }) => {
+    if (DEFECTS.has(outcome)) return [`message ${value} failed with ${outcome}`];
+    if (received.has(value))
+      return NOTHING_DONE.has(outcome) ? [`message ${value} came, but failed with ${outcome}`] : [];
+    const isLost = outcome === "ok" && lastGap < earlierElements;
+    return isLost ? [`message ${value} is missing without a gap`] : [];
+  });
+  return [...outcomeErrors, ...topicOrderErrors(elements, messages)];
+}
+
+function topicOrderErrors(
+  elements: readonly string[],
+  messages: readonly PublishedMessage[],
+): string[] {
+  const calls = new Map(
+    messages.map(({ value, publisher }, place) => [value, { value, publisher, place }]),
+  );
+  /** Each publisher's last message since the last gap. */
+  const newest = new Map<string, { value: string; place: number }>();
+  const errors: string[] = [];
+  for (const value of elements) {
+    const call = calls.get(value);
+    if (value === "gap") newest.clear();
+    else if (call === undefined) errors.push(`message ${value} was never published`);
+    else {
+      const previous = newest.get(call.publisher);
+      if (previous !== undefined && previous.place >= call.place)
+        errors.push(`message ${value} came after ${previous.value}`);
+      newest.set(call.publisher, call);
+    }
+  }
+  return errors;
 }
 
 /** Each put is in `history` at most once: an acknowledged put exactly once, and a refused put never. */

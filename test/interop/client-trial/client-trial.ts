@@ -23,6 +23,8 @@ import {
 } from "./checks.ts";
 import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 import { failingCalls } from "./every-call.ts";
+import { runSlowConsumer } from "./slow-consumer.ts";
+import { TopicTraffic } from "./topic-traffic.ts";
 
 /** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection, and a loaded machine a minute to start a driver. */
 const WAIT_MS = 120_000;
@@ -35,6 +37,10 @@ const GRANTED_MS = 3_500;
 const CALLER_PAUSE_MS = 700;
 /** The same between two bursts of a driver. */
 const BURST_PAUSE_MS = 2_000;
+/** Pause between two messages of a driver, in milliseconds. */
+const MESSAGE_PAUSE_MS = 100;
+/** The watches and the subscription of one driver. */
+const FEED_ITEMS = 3;
 const BATCH_KINDS = ["reads", "writes", "claims"];
 const PUT_SHARES = { noAppend: 0.15, directWrite: 0.25, delete: 0.3 };
 const CANCELED_SHARE = 0.15;
@@ -72,10 +78,13 @@ export class ClientTrial implements AsyncDisposable {
   /** The kinds of calls that have shared a request. */
   readonly #sharedKinds = new Set<string>();
   readonly #callers: Callers;
+  /** Number of recoveries after which the feeds have carried all watches and subscriptions. */
+  #recoveriesInFeeds = 0;
 
   private constructor(
     private readonly cluster: Cluster,
     private readonly drivers: readonly DriverProcess[],
+    private readonly topic: TopicTraffic,
     private readonly resources: AsyncDisposableStack,
   ) {
     for (const driver of drivers) driver.compete();
@@ -123,7 +132,8 @@ export class ClientTrial implements AsyncDisposable {
       };
       await until("a driver writes", writes, WAIT_MS);
     }
-    return new ClientTrial(cluster, drivers, resources.move());
+    const topic = await TopicTraffic.start(drivers, MESSAGE_PAUSE_MS);
+    return new ClientTrial(cluster, drivers, topic, resources.move());
   }
 
   until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
@@ -205,8 +215,9 @@ export class ClientTrial implements AsyncDisposable {
     await (await this.#leader()).call("RunSchedule", { name: "trial" }, 1_000);
   }
 
-  /** Waits until both drivers write, all their watches have caught up, and one holds the lock. */
+  /** Waits until both drivers write, all their watches have caught up, their messages arrive, and one holds the lock. */
   async recovered(): Promise<void> {
+    const messagesArrive = this.topic.flowsAgain();
     await this.#leader();
     await Promise.all(this.drivers.map((driver) => this.written(driver)));
     const [newest] = await this.#versions("trial/a", 1);
@@ -218,9 +229,31 @@ export class ClientTrial implements AsyncDisposable {
           isCurrent(eventsOf(events, "change").findLast(({ key }) => key === "trial/a")),
       ),
     );
-    await this.holder();
+    await Promise.all([this.holder(), this.until("the messages arrive", messagesArrive)]);
     await this.#readRuns();
     await this.#readBatchMetrics();
+    await this.#readFeedMetrics();
+  }
+
+  /** Returns the violations of a slow consumer of a key, and one of a prefix. Each was removed from its feed. */
+  async slowConsumerViolations(): Promise<string[]> {
+    const put = async (key: string, value: string) =>
+      void (await this.#read("Put", { key, value, id: key + value.trimEnd() }));
+    const violations: string[] = [];
+    const runs = this.drivers.map((driver, i) =>
+      this.until("a slow consumer is removed and added again", async () => {
+        const result = await runSlowConsumer(driver, i === 0 ? "WatchKey" : "WatchPrefix", put);
+        violations.push(...result.violations);
+        return result.wasAddedAgain;
+      }),
+    );
+    await Promise.all(runs);
+    return violations;
+  }
+
+  /** See TopicTraffic.violations. */
+  topicViolations(patienceMs = WAIT_MS): Promise<string[]> {
+    return this.topic.violations(patienceMs);
   }
 
   /** Waits until a time of the schedule's own expression has run. That takes up to a minute after the start. */
@@ -282,9 +315,11 @@ export class ClientTrial implements AsyncDisposable {
         const changes = eventsOf(events, "change").flatMap(({ key, value }) =>
           key === writer.key ? [value] : [],
         );
-        errors.push(...watchErrors(changes, history.slice(history.indexOf(changes[0] ?? ""))));
+        const sinceSnapshot = history.slice(history.indexOf(changes[0] ?? ""));
+        errors.push(...watchErrors("the watch of the prefix", changes, sinceSnapshot));
         const versions = eventsOf(events, "version").map(({ value }) => value);
-        if (writer.key === "trial/a") errors.push(...watchErrors(versions, history));
+        if (writer.key === "trial/a")
+          errors.push(...watchErrors("the watch of the key", versions, history));
       }
     }
     return errors;
@@ -335,6 +370,8 @@ export class ClientTrial implements AsyncDisposable {
       unknown: this.#recorder.unknown,
       purges: this.#recorder.acknowledgedWith.isPurge,
       transactions: this.#recorder.acknowledgedTransactions,
+      "recoveries in feeds": this.#recoveriesInFeeds,
+      ...this.topic.counts(),
     };
   }
 
@@ -371,6 +408,12 @@ export class ClientTrial implements AsyncDisposable {
         if (calls > batches) this.#sharedKinds.add(kind);
       }
     }
+  }
+
+  async #readFeedMetrics(): Promise<void> {
+    let items = 0;
+    for (const node of this.cluster.living) items += await node.metric("hedgerow_feed_items");
+    if (items >= FEED_ITEMS * this.drivers.length) this.#recoveriesInFeeds++;
   }
 
   async #readRuns(): Promise<RecordedRun[]> {

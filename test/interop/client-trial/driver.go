@@ -75,8 +75,10 @@ func compete(ctx context.Context, cluster *hedgerow.Client) {
 
 type request struct {
 	Key, Value, ID, Limit, Name string
+	Label                       string
 	IfVersion                   *string
 	NoAppend, DirectWrite       bool
+	Sleeps                      bool
 	Conditions                  []struct{ Key, Version string }
 	Puts                        []hedgerow.KeyValue
 	Deletes                     []string
@@ -132,7 +134,13 @@ func get(ctx context.Context, cluster *hedgerow.Client, key string, limit int) (
 	return entries, nil
 }
 
+// The methods of live-updates.go, if the program has that file.
+var liveUpdates map[string]func(context.Context, *hedgerow.Client, request) error
+
 func call(ctx context.Context, cluster *hedgerow.Client, method string, r request) (entries []event, err error) {
+	if run, found := liveUpdates[method]; found {
+		return nil, run(ctx, cluster, r)
+	}
 	switch method {
 	case "Put":
 		_, err = cluster.Put(ctx, r.Key, r.Value, r.options()...)

@@ -69,7 +69,42 @@ async function hold({ name, windDownMs, workMs }, held) {
   report("ended", { name, at: Date.now() });
 }
 
+/** By label: the function that wakes the consumer. */
+const wakings = new Map();
+
+async function take({ label, sleeps }, value) {
+  report("element", { label, value: value.trimEnd() });
+  if (!sleeps || wakings.has(label)) return;
+  await new Promise((wake) => wakings.set(label, wake));
+}
+
+const LIVE_UPDATES = {
+  async WatchKey(request) {
+    for await (const { value } of cluster.watch(request.key, { fromId: "" }))
+      await take(request, value);
+  },
+  async WatchPrefix(request) {
+    for await (const { entries } of cluster.watch({ prefix: request.key }))
+      for (const { value } of entries) await take(request, value);
+  },
+  Mirror(request) {
+    const onChange = (changes) => {
+      for (const { entry } of changes) void take(request, entry.value);
+    };
+    return cluster.mirror(request.key, { background: true, onChange });
+  },
+  async Subscribe(request) {
+    const messages = await cluster.subscribe(request.key);
+    await take(request, "subscribed");
+    for await (const { gap, data } of messages)
+      await take(request, gap ? "gap" : Buffer.from(data).toString());
+  },
+  Publish: ({ key, value }, call) => cluster.publish(key, value, call),
+  Wake: ({ label }) => wakings.get(label)(),
+};
+
 const METHODS = {
+  ...LIVE_UPDATES,
   Put: ({ key, value, ...options }, call) => cluster.put(key, value, { ...options, ...call }),
   Delete: ({ key, ...options }, call) => cluster.delete(key, { ...options, ...call }),
   Purge: ({ key, ...options }, call) => cluster.purge(key, { ...options, ...call }),

@@ -14,6 +14,8 @@ import hedgerow
 
 name, *addresses = sys.argv[1:]
 cluster = hedgerow.connect_async(addresses, token=os.environ.get("DRIVER_TOKEN"))
+wakings: dict[str, asyncio.Event] = {}
+"""By label: set when the consumer wakes."""
 
 
 def report(event: str, **fields: object) -> None:
@@ -79,6 +81,37 @@ async def hold(request: dict[str, Any], lost: asyncio.Event) -> None:
     report("ended", name=request["name"], at=now())
 
 
+async def take(request: dict[str, Any], value: str) -> None:
+    report("element", label=request["label"], value=value.rstrip())
+    if request["sleeps"]:
+        await waking(request).wait()
+
+
+def waking(request: dict[str, Any]) -> asyncio.Event:
+    return wakings.setdefault(request["label"], asyncio.Event())
+
+
+async def consume(method: str, request: dict[str, Any]) -> None:
+    async def take_changes(changes: list[hedgerow.MirrorChange]) -> None:
+        for change in changes:
+            await take(request, change.entry.value if change.entry else "")
+
+    if method == "WatchKey":
+        async for entry in cluster.watch(request["key"], from_id=""):
+            await take(request, entry.value)
+    elif method == "WatchPrefix":
+        async for batch in cluster.watch_prefix(request["key"]):
+            for entry in batch.entries:
+                await take(request, entry.value)
+    elif method == "Mirror":
+        await cluster.mirror(request["key"], background=True, on_change=take_changes)
+    else:
+        async with cluster.subscribe(request["key"]) as messages:
+            await take(request, "subscribed")
+            async for message in messages:
+                await take(request, "gap" if message.gap else message.data.decode())
+
+
 async def call(method: str, request: dict[str, Any], timeout: float) -> list[hedgerow.Entry]:
     key, condition = request.get("key", ""), request.get("ifVersion")
     options = {"id": request.get("id"), "direct_write": request.get("directWrite", False), "timeout": timeout}
@@ -97,6 +130,12 @@ async def call(method: str, request: dict[str, Any], timeout: float) -> list[hed
     elif method == "Permit":
         async with cluster.semaphore(request["name"], 1, timeout=timeout) as permit:
             await hold(request, permit.lost)
+    elif method in ("WatchKey", "WatchPrefix", "Mirror", "Subscribe"):
+        await consume(method, request)
+    elif method == "Wake":
+        waking(request).set()
+    elif method == "Publish":
+        await cluster.publish(key, request["value"], timeout=timeout)
     elif limit := int(request["limit"]):
         return await cluster.history(key, limit=None if limit < 0 else limit, timeout=timeout)
     elif entry := await cluster.get(key, timeout=timeout):

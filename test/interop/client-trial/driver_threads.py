@@ -16,6 +16,8 @@ import hedgerow
 
 name, *addresses = sys.argv[1:]
 cluster = hedgerow.connect(addresses, token=os.environ.get("DRIVER_TOKEN"))
+wakings: dict[str, threading.Event] = {}
+"""By label: set when the consumer wakes."""
 printing = threading.Lock()
 main_calls = queue.SimpleQueue[dict[str, Any]]()
 """Only a call of the main thread can be canceled, as by Ctrl-C."""
@@ -91,6 +93,37 @@ def hold(request: dict[str, Any], lost: threading.Event) -> None:
     report("ended", name=request["name"], at=now())
 
 
+def take(request: dict[str, Any], value: str) -> None:
+    report("element", label=request["label"], value=value.rstrip())
+    if request["sleeps"]:
+        waking(request).wait()
+
+
+def waking(request: dict[str, Any]) -> threading.Event:
+    return wakings.setdefault(request["label"], threading.Event())
+
+
+def consume(method: str, request: dict[str, Any]) -> None:
+    def take_changes(changes: list[hedgerow.MirrorChange]) -> None:
+        for change in changes:
+            take(request, change.entry.value if change.entry else "")
+
+    if method == "WatchKey":
+        for entry in cluster.watch(request["key"], from_id=""):
+            take(request, entry.value)
+    elif method == "WatchPrefix":
+        for batch in cluster.watch_prefix(request["key"]):
+            for entry in batch.entries:
+                take(request, entry.value)
+    elif method == "Mirror":
+        cluster.mirror(request["key"], background=True, on_change=take_changes)
+    else:
+        with cluster.subscribe(request["key"]) as messages:
+            take(request, "subscribed")
+            for message in messages:
+                take(request, "gap" if message.gap else message.data.decode())
+
+
 def call(method: str, request: dict[str, Any], timeout: float) -> list[hedgerow.Entry]:
     key, condition = request.get("key", ""), request.get("ifVersion")
     options = {"id": request.get("id"), "direct_write": request.get("directWrite", False), "timeout": timeout}
@@ -109,6 +142,12 @@ def call(method: str, request: dict[str, Any], timeout: float) -> list[hedgerow.
     elif method == "Permit":
         with cluster.semaphore(request["name"], 1, timeout=timeout) as permit:
             hold(request, permit.lost)
+    elif method in ("WatchKey", "WatchPrefix", "Mirror", "Subscribe"):
+        consume(method, request)
+    elif method == "Wake":
+        waking(request).set()
+    elif method == "Publish":
+        cluster.publish(key, request["value"], timeout=timeout)
     elif limit := int(request["limit"]):
         return cluster.history(key, limit=None if limit < 0 else limit, timeout=timeout)
     elif entry := cluster.get(key, timeout=timeout):

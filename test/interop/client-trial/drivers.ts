@@ -10,11 +10,13 @@ export type PrepareDriver = (folder: string) => Promise<readonly string[]>;
 
 const here = (file: string) => join(import.meta.dir, file);
 
+const GO_DRIVER = [here("driver.go"), here("live-updates.go")] as const;
+
 export const DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   Node: async () => ["node", here("driver.mjs")],
   "Python with threads": async () => [await installPythonClient(), here("driver_threads.py")],
   "Python with asyncio": async () => [await installPythonClient(), here("driver_asyncio.py")],
-  Go: async () => [await buildGoProgram(here("driver.go"))],
+  Go: async () => [await buildGoProgram(GO_DRIVER)],
 };
 
 /** Extracts 57a2479a with one of its `clients`. Returns that client's folder. */
@@ -57,6 +59,13 @@ export const RELEASED_DRIVERS: Readonly<Record<string, PrepareDriver>> = {
 const FROM_REPLY = [
   [/deadline: sentAt \+ this\.#forMs/, "deadline: this.options.clock.now() + this.#forMs"],
   [/\{ id, lease, sentAt \}/, "{ id, lease, sentAt: runtime.clock.now() }"],
+] as const;
+
+/** Changes after which a resumed stream starts at the newest state, of a key and of a prefix, and has no gap. */
+const RESUMING_WRONGLY = [
+  [/fromId: (\w+)\.after,/, "fromId: $1.isAfterSeenVersion ? undefined : $1.after,"],
+  [/cursor: \w+\?\.cursor \?\? (\w+),/, "cursor: $1,"],
+  [/(\{ \.\.\.response\d*), gap: (true|!0) \}/, "$1 }"],
 ] as const;
 
 /** A pattern in the code of a client, and its replacement. */
@@ -104,5 +113,5 @@ export function changedNodeDriver(...changes: readonly CodeChange[]): PrepareDri
   return changedNodeProgram(here("driver.mjs"), changes);
 }
 
-/** The driver for Node, with a client that counts each lease from the reply. */
-export const CONTROL = changedNodeDriver(...FROM_REPLY);
+/** The driver for Node, with a client that counts each lease from the reply, and resumes its streams wrongly. */
+export const CONTROL = changedNodeDriver(...FROM_REPLY, ...RESUMING_WRONGLY);

@@ -71,6 +71,23 @@ export const lateGrant: Fault = async (trial) => {
   });
 };
 
+/**
+ * One driver reaches no node, while the other writes the watched key and publishes. No node has a fault, so only the
+ * first driver's client can report a gap.
+ */
+export const refusedConnections: Fault = async (trial, holder) => {
+  const writer = holder.key === "trial/a" ? holder : trial.rivalOf(holder);
+  const driver = trial.rivalOf(writer);
+  const { proxies } = driver;
+  const { proxy: called } = await trial.calledRoute(driver);
+  await Promise.all(proxies.map((proxy) => proxy.refuse()));
+  for (let i = 0; i < 3; i++) await trial.written(writer);
+  // A node that has had no subscriber may report a gap of its own.
+  await called.accept();
+  await trial.recovered();
+  await Promise.all(proxies.filter((proxy) => proxy !== called).map((proxy) => proxy.accept()));
+};
+
 export const FAULTS: Readonly<Record<string, Fault>> = {
   "the called node is killed": restart("SIGKILL"),
   "the called node is restarted": restart("SIGTERM"),

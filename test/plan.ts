@@ -42,6 +42,7 @@ const CLIENT_NEEDS: readonly ToolName[] = ["go-programs", ...CLUSTER_NEEDS];
 const OUTSIDE_SUITES = inFolder(
   "interop",
   "proxies",
+  "live-updates",
   "conformance",
   "h2spec",
   "cron",
@@ -262,6 +263,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       "caddy",
       "haproxy",
       "nginx",
+      "python-client",
       ...CLUSTER_NEEDS,
     ],
   },

@@ -170,7 +170,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [
       ...inFolder(
         "simulation",
-        "slow/{cluster,attach,postgres,schedules,topics}",
+        "slow/{cluster,attach,feeds,postgres,schedules,topics}",
         "late-requests",
         "pool",
       ),

@@ -5,6 +5,7 @@
 export const FAILED_SEEDS = {
   attach: [],
   cluster: [],
+  feeds: [],
   lateRequests: [],
   owners: [],
   pool: [],

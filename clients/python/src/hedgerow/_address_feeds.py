@@ -43,7 +43,7 @@ class AddressFeeds:
     def on_refused(self, error: HedgerowError) -> None:
         if not self.is_refused:
             problem = "%s serves no feed, so for %d s each new watch or subscription gets a connection of its own: %s"
-            logger.info(problem, self._connection.address, _FALLBACK_TIME, error)
+            logger.warning(problem, self._connection.address, _FALLBACK_TIME, error)
         self._refused_until, self._failed_changes = now() + _FALLBACK_TIME, 0
 
     def on_changed(self) -> None:

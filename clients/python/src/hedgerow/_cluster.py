@@ -611,6 +611,7 @@ class Cluster:
         and `data` at most 256 KiB: otherwise it raises `invalid_argument` or `too_large`. It raises `overloaded` if the
         client's earlier messages fill its queue of 16 MiB, or hold up this one until its timeout. A node before 0.6.0
         gives `not_supported`. After `timeout`, `outcome_unknown` and `stopped` the message may have been published.
+        One request waits for at most the client's timeout, also if `timeout` is longer.
 
         Example:
             cluster.publish("rooms/7", "hello")

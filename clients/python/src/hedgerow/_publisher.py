@@ -1,4 +1,4 @@
-"""Sends a client's messages to topics, in their order. src/client/DESIGN.md has the rules."""
+"""Sends a client's messages to topics, in their order. "Publishing" in src/client/DESIGN.md has the rules."""
 
 import asyncio
 import contextvars
@@ -142,7 +142,8 @@ class Publisher:
     async def _send(self, calls: list[_Publication]) -> HedgerowError | None:
         """Makes one attempt. It also outlasts canceled callers, since an aborted request could cause a gap."""
         address, time = self._calls.connection.address, now()
-        deadline = max(call.deadline for call in calls)
+        # One call with a long timeout must not keep all later ones at a frozen node.
+        deadline = min(max(call.deadline for call in calls), time + self._calls.timeout)
         timeout = max(0.001, deadline - time)
         for call in calls:
             delay = call.deadline - time + grace_of(call.deadline - time)

@@ -101,7 +101,7 @@ export const SETTINGS = {
       ...kinds.integer(1, 65_536),
       option: "maxStreams",
       fallback: `${DEFAULT_LIMITS.maxStreams}`,
-      help: "maximum open streams of each kind per client (its own token, or its IP address) and per other node; more are rejected",
+      help: "maximum open streams of each kind per client (its own token, or its IP address) and per other node; a client may have 16 times as many watches, mirrors and subscriptions in its feeds; more are rejected",
     },
   }),
   ...inSection("Cluster", {

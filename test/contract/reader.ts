@@ -180,6 +180,25 @@ export function readerContract(makeWorld: MakeWorld): void {
       await expectCode(watchKey("k", `-@${LATER}`, ""), "invalid_argument");
     });
 
+    test("reads of later versions at the same time each keep their key, position, limit and large values", async () => {
+      const large = "v".repeat(300_000);
+      const first = await write(["a", "1"], ["b", "1"]);
+      await write(["a", "2"], ["b", large]);
+      await write(["a", "3"]);
+      const read = async (key: string, timestamp: number, limit: number) => {
+        const rows = await store().log.readAfter(key, { timestamp, id: "z" }, limit);
+        return rows.map(({ value }) => value);
+      };
+      const reads = [read("a", 0, 9), read("a", 0, 2), read("c", 0, 9), read("b", 0, 9)];
+      expect(await Promise.all([...reads, read("a", first, 9)])).toEqual([
+        ["1", "2", "3"],
+        ["1", "2"],
+        [],
+        ["1", large],
+        ["2", "3"],
+      ]);
+    });
+
     test("many watches of keys that start at once continue after their versions, also after older ones", async () => {
       const keys = numbered("k/", 40).map(([key]) => key);
       await append(store().log, rowsOf(numbered("k/", 40, "first"), "a"));

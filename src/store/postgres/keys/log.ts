@@ -4,6 +4,7 @@ import { checkKey } from "../../../limits.ts";
 import type { LogStore } from "../../ports.ts";
 import { LAST_MICROS, readRange } from "../../store-rules.ts";
 import { CommitWriter } from "./commit-writer.ts";
+import { LaterVersionsReader } from "./later-versions-reader.ts";
 import { lookUp } from "./look-up.ts";
 import { entryOf, NewestReader, type Version } from "./newest-reader.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
@@ -47,6 +48,8 @@ export function postgresLog(
   const { clock } = writes.runtime;
   const newestReader = new NewestReader(reads, tables);
   const smallReader = new NewestReader(reads, tables, true);
+  const selectLater = selectVersions(tables, "ASC", "timestamp > $3::bigint");
+  const laterReader = new LaterVersionsReader(reads, tables, selectLater);
   const commits = new CommitWriter(writes, tables, order);
   const prefixReader = new PrefixReader(reads, tables);
 
@@ -116,9 +119,8 @@ export function postgresLog(
     async readAfter(key, after, limit, options = {}) {
       checkKey(key);
       checkCount(limit);
-      const text = selectVersions(tables, "ASC", "timestamp > $3::bigint");
-      const values = [keyHash(key), limit, after?.timestamp ?? 0];
-      return (await reads.read<Version>("read on", options, text, values)).map(entryOf);
+      const read = { hash: keyHash(key), after: after?.timestamp ?? 0, limit };
+      return (await laterReader.read(read, options)).map(entryOf);
     },
 
     async keys(start, limit, options = {}) {

@@ -22,6 +22,8 @@ async function callAll({ log }: FullStore, key: string, id: string): Promise<voi
   await log.read(key, 0, { omitsLargeValue: true });
   await log.readPage(key, { timestamp: VERSIONS - 1, id: "" }, { count: PAGE, bytes: 1e6 });
   await log.readAfter(key, { timestamp: 10, id: "10" }, PAGE);
+  // The second read takes the statement that concurrent reads share.
+  await Promise.all([1, 5].map((limit) => log.readAfter(key, { timestamp: 10, id: "10" }, limit)));
   await log.lookUp({ keys: [key], ids: [{ key, id: "absent" }], locks: [] });
   await log.keys({ from: key }, 1);
   await log.trim([{ key, before: VERSIONS }], 1, PAGE / 2, null);

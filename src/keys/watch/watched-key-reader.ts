@@ -65,7 +65,10 @@ export class WatchedKeyReader {
     after: LogCursor | null,
     signal: SignalKind,
   ): Promise<VersionsAfter> {
-    if (signal === "poll" && (await this.#isAtEnd.read({ key, after }))) return NO_VERSIONS;
+    if (signal === "poll") {
+      if (this.#queue.isFull) await this.#queue.gather();
+      if (await this.#isAtEnd.read({ key, after })) return NO_VERSIONS;
+    }
     return await this.#queue.run(() => this.#readVersionsAfter(key, after));
   }
 

@@ -29,6 +29,7 @@ import type { CheckedClientOptions } from "../client-options.ts";
 import { AttemptSender, type ClientStreamOptions, type StreamInputOf } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
 import type { ClientFeeds } from "./feed/client-feeds.ts";
+import { withLimitedGets } from "./limited-gets.ts";
 import { LogTime } from "./log-time.ts";
 import { NodeAddresses } from "./node-addresses.ts";
 import { fillVersions } from "./older-releases.ts";
@@ -87,6 +88,8 @@ export class Calls {
   readonly #addresses: NodeAddresses;
   readonly #limiters: ReadonlyMap<DescMethodUnary, CallLimiter>;
   readonly #watchStarts: CallLimiter;
+  /** Makes the reads of starting watches; null before the first. */
+  #watchReader: Calls | null = null;
   readonly #sender: AttemptSender;
   readonly #retrier: Retrier;
 
@@ -150,20 +153,26 @@ export class Calls {
   }
 
   /** Calls `read`, which finds the position of a watch, when it has its turn. Thousands of watches may start at once. */
-  async readForWatch<T>(options: CallOptions, read: () => Promise<T>): Promise<T> {
+  async readForWatch<T>(options: CallOptions, read: (calls: Calls) => Promise<T>): Promise<T> {
+    const { http, shareRequests } = this.options;
+    this.#watchReader ??= shareRequests
+      ? this.with({ http: withLimitedGets(http, this.runtime.clock) })
+      : this;
+    const reader = this.#watchReader;
     using turn = this.#begin(HedgerowService.method.get.name, options, Infinity);
-    return await this.#watchStarts.run(turn, 0, read, inCurrentContext);
+    return await this.#watchStarts.run(turn, 0, () => read(reader), inCurrentContext);
   }
 
   /**
-   * Sends the request that `requestOf` creates for each attempt. That function may throw `NotSent`. After an unknown
-   * outcome the next call starts with another node.
+   * Sends the request that `requestOf` creates for each attempt. That function may throw `NotSent`. An attempt has at most
+   * the client's timeout, since later messages wait for it. After an unknown outcome the next call starts with another node.
    */
-  async publish(requestOf: () => PublishRequest, options: CallOptions): Promise<void> {
+  async publish(requestOf: () => PublishRequest, timeoutMs: number): Promise<void> {
     const { publish } = HedgerowService.method;
-    using operation = this.#begin("publish", options, this.options.timeoutMs);
-    const attempt = async (url: string, attemptMs: number) => {
+    using operation = this.#begin("publish", {}, timeoutMs);
+    const attempt = async (url: string, remainingMs: number) => {
       const request = requestOf();
+      const attemptMs = Math.min(remainingMs, this.options.timeoutMs);
       try {
         await this.#attempt(url, publish, request, attemptMs, {}, operation);
       } catch (thrown) {

@@ -26,7 +26,7 @@ export interface Resumable<I extends DescMessage, O extends DescMessage> {
   readonly deadline: number;
   /** Whether a node has responded to an earlier call of this watch. Default false. */
   readonly isEstablished?: boolean;
-  /** Timeout in milliseconds of the watch's first response. Default: a number of retries. */
+  /** Timeout in milliseconds of the first response, before which the stream fails like a read. Default: a number of retries. */
   readonly firstResponseMs?: number | undefined;
   /** Replaces the error of an attempt that has no response. */
   attemptError?(error: HedgerowError): HedgerowError;
@@ -74,10 +74,11 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
     } catch (thrown) {
       url = undefined;
       const error = opened ? calls.watches.failureOf(opened, thrown) : HedgerowError.from(thrown);
+      const isLikeRead = !isEstablished && firstResponseMs !== undefined;
       // A stream that ends without a response has used up its retries.
       if (opened !== null && mayRepeat(error, "read") && clock.now() < deadline)
         pauseMs = REOPEN_PAUSE_MS;
-      else if (error.code === "unauthenticated" && refusals++ < MAX_REOPENINGS)
+      else if (error.code === "unauthenticated" && !isLikeRead && refusals++ < MAX_REOPENINGS)
         pauseMs = REFUSED_PAUSE_MS;
       else throw error;
     } finally {

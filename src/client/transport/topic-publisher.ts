@@ -10,7 +10,7 @@ import { MAX_PUBLISH_BYTES, MAX_PUBLISH_MESSAGES } from "../../limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
-import type { CallOptions, Runtime, Timer } from "../../runtime/runtime.ts";
+import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { afterTurn } from "../../runtime/web.ts";
 import type { Calls } from "./calls.ts";
 import { headersWith } from "./http-client.ts";
@@ -49,9 +49,6 @@ interface SharedPublish {
   readonly calls: Set<PublishCall>;
   /** "in flight": a node may have it. An error: it pauses after an attempt that did nothing. */
   state: "unsent" | "in flight" | HedgerowError;
-  readonly aborter: AbortController;
-  /** Aborts the request long after its last call has ended. */
-  abortTimer: Timer | null;
 }
 
 /** Sends a client's messages to topics in the order of its calls. Calls that come during a request share the next one. */
@@ -81,7 +78,7 @@ export class TopicPublisher {
     const bytes = Buffer.byteLength(topic) + data.length + QUEUED_OVERHEAD_BYTES;
     if (options.signal?.aborted) operation.check();
     if (this.#queuedBytes + bytes > MAX_QUEUED_BYTES) throw fullQueueError();
-    const end = () => this.#interrupt(call);
+    const end = () => this.#end(call, this.#interruptionOf(call));
     const call: PublishCall = {
       message: { $typeName: "hedgerow.v1.TopicMessage", topic, data },
       bytes,
@@ -112,7 +109,7 @@ export class TopicPublisher {
     const calls = this.#take();
     this.#current = null;
     if (calls.size === 0) return;
-    this.#current = { calls, state: "unsent", aborter: new AbortController(), abortTimer: null };
+    this.#current = { calls, state: "unsent" };
     void this.#send(this.#current);
   }
 
@@ -138,7 +135,7 @@ export class TopicPublisher {
     return calls;
   }
 
-  /** Never rejects: each call gets the error. */
+  /** Goes on even if all its calls are canceled, since an abort would cause a gap. Never rejects. */
   async #send(request: SharedPublish): Promise<void> {
     const calls = [...request.calls];
     const deadline = Math.max(...calls.map((call) => call.deadline));
@@ -146,12 +143,10 @@ export class TopicPublisher {
     const sender = this.#senderWith(calls[0]?.token?.authorization);
     let failure: HedgerowError | null = null;
     try {
-      const { signal } = request.aborter;
-      await sender.publish(() => this.#beginAttempt(request), { timeoutMs, signal });
+      await sender.publish(() => this.#beginAttempt(request), timeoutMs);
     } catch (error) {
       failure = HedgerowError.from(error);
     }
-    request.abortTimer?.cancel();
     if (request.state === "in flight" && (failure === null || mayBeDone(failure))) this.#sequence++;
     else if (failure?.code === "timeout") failure = unsentError(request, timeoutMs);
     for (const call of request.calls) this.#end(call, failure);
@@ -188,22 +183,13 @@ export class TopicPublisher {
     return calls;
   }
 
-  /** Ends a call whose signal has aborted, or whose deadline has passed. */
-  #interrupt(call: PublishCall): void {
-    const { runtime, timeoutMs } = this.options;
+  /** The error of a call whose signal has aborted, or whose deadline has passed. */
+  #interruptionOf(call: PublishCall): HedgerowError {
     const { operation } = call;
     const reason = operation.ended as HedgerowError;
     const request = this.#queue.has(call) ? null : (this.#current as SharedPublish);
-    if (request?.state !== "in flight") {
-      const isCanceled = operation.callerSignal?.aborted;
-      this.#end(call, isCanceled ? reason : unsentError(request, operation.timeoutMs));
-      return;
-    }
-    this.#end(call, interruptedError("publish", reason));
-    if (request.calls.size > 0) return;
-    // An abort would cause a gap. But the canceled call's own timeout may be too long for the later calls.
-    const abort = () => request.aborter.abort(new HedgerowError("timeout", "publish: no response"));
-    request.abortTimer = runtime.clock.schedule(timeoutMs, abort);
+    if (request?.state === "in flight") return interruptedError("publish", reason);
+    return operation.callerSignal?.aborted ? reason : unsentError(request, operation.timeoutMs);
   }
 
   /** Settles a call. `failure`: null after a success. */

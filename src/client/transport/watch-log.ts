@@ -30,10 +30,10 @@ export async function* watchLog(
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     return { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
   };
-  const read = async (limit: bigint) => (await calls.get({ key, limit }, callNow())).entries;
   /** Includes an appended version, if the key has any. Only a read of one version can share a request. */
   const readNewest = () =>
-    calls.readForWatch(callNow(), async () => {
+    calls.readForWatch(callNow(), async (reader) => {
+      const read = async (limit: bigint) => (await reader.get({ key, limit }, callNow())).entries;
       const newest = await read(1n);
       return newest[0]?.id === NO_APPEND_ID ? await read(2n) : newest;
     });

@@ -1,5 +1,5 @@
 // The feed and topics, as far as only this client has them. test/client-rules has the rules of all clients.
-import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, mock, spyOn, test } from "bun:test";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
@@ -82,6 +82,42 @@ test("a watch of a key whose newest version is a noAppend put yields only later 
   await until("the watch has its position", () => sent("WatchFeed").length === 1);
   await client.put("replaced", "new");
   expect((await first).value?.value).toBe("new");
+  await watch.return?.();
+});
+
+test("of the reads with which watches of noAppend keys start, at most four travel alone at a time", async () => {
+  const gets = { open: 0, most: 0 };
+  const send: HttpClient = async (request, isStreamed) => {
+    const count = request.url.endsWith("/Get") ? 1 : 0;
+    gets.open += count;
+    gets.most = Math.max(gets.most, gets.open);
+    return await fetchClient(fetch)(request, isStreamed).finally(() => (gets.open -= count));
+  };
+  const { client } = recordedClient({}, send);
+  await client.put("alone", "v", { noAppend: true });
+  const leave = new AbortController();
+  const ended = Array.from({ length: 40 }, () =>
+    client.watch("alone", { signal: leave.signal }).next(),
+  );
+  await until("all are items", () => nodes.nodes[0]?.core.feeds.count().items === 40);
+  leave.abort();
+  await Promise.all(ended);
+  expect(gets.most).toBeWithin(1, 5);
+});
+
+test("a publish with a long timeout holds back later ones for at most the client's timeout", async () => {
+  const hang: HttpClient = ({ signal }) =>
+    new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
+  const { client } = recordedClient({ timeoutMs: 50 }, (request, isStreamed) =>
+    request.signal?.aborted ? Promise.reject(request.signal.reason) : hang(request, isStreamed),
+  );
+  await expectCode(client.publish("t", "m", { timeoutMs: 3_600_000 }), "timeout");
+});
+
+test("before its confirmation a subscription fails with unauthenticated at once, like a read", async () => {
+  const token = mock(() => "two words");
+  await expectCode(recordedClient({ token }).client.subscribe("t"), "unauthenticated");
+  expect(token).toHaveBeenCalledTimes(1);
 });
 
 test("callers with different tokens share neither a feed nor a request of publish, and keep their order", async () => {

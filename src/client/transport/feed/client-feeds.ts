@@ -39,8 +39,6 @@ const MAX_FAILED_CHANGES = 3;
 const MANY_FAILED_ITEMS = 100;
 /** That pause in milliseconds. Without it, a dead address would get thousands of connections a second. */
 const FEED_PAUSE_MS = 100;
-/** Milliseconds after a warning in which further broken feeds are logged at level info. */
-const WARNING_PAUSE_MS = 10_000;
 
 export interface ClientFeedsOptions {
   readonly clock: Clock;
@@ -68,7 +66,6 @@ export class ClientFeeds {
   readonly #byUrl = new Map<string, AddressFeeds>();
   readonly #limits: UnreadLimits;
   readonly #unread: UnreadResponses;
-  #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: ClientFeedsOptions) {
     this.#limits = options.limits ?? UNREAD_BYTES;
@@ -131,7 +128,7 @@ export class ClientFeeds {
     { kind, error }: FeedRequestFailure,
     items: number,
   ): ItemEnd {
-    const { clock, addresses } = this.options;
+    const { clock, logger, addresses } = this.options;
     const address = this.#addressOf(url);
     const givesUp = step === "changing" && ++address.failedChanges >= MAX_FAILED_CHANGES;
     if (givesUp || kind !== "failed") this.#useSingleStreams(url, error);
@@ -141,19 +138,11 @@ export class ClientFeeds {
       address.failedItems += items;
       address.failedAt = clock.now();
     } else {
-      this.#logBreak(url, error, items);
+      // No warning: the items resume, and a mirror reports its own outage.
+      const fields = { address: shownUrl(url), items, ...errorFields(error) };
+      logger.info("the feed of watches and subscriptions has broken", fields);
     }
     return error;
-  }
-
-  #logBreak(url: string, error: HedgerowError, items: number): void {
-    const { clock, logger } = this.options;
-    // A planned stop and a replaced token are no faults.
-    const isFault = error.code !== "stopped" && error.code !== "unauthenticated";
-    const level = isFault && clock.now() >= this.#warnedAt + WARNING_PAUSE_MS ? "warn" : "info";
-    if (level === "warn") this.#warnedAt = clock.now();
-    const fields = { address: shownUrl(url), items, ...errorFields(error) };
-    logger[level]("the feed of watches and subscriptions has broken", fields);
   }
 
   #useSingleStreams(url: string, error: HedgerowError): void {

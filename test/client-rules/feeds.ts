@@ -4,12 +4,16 @@ import {
   type WatchFeedResponse,
   WatchFeedResponseSchema,
 } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { NodeError, Response } from "./case.ts";
+import type { Method, NodeError, Response } from "./case.ts";
 import type { ResponsePart } from "./runner-process.ts";
 import { type DecodedRequest, failureOf, messageOf, methodNamed, streamOf } from "./wire.ts";
 
 /** The method for which each field of `FeedItem.request` stands. */
-export const ITEM_METHODS = { log: "WatchLog", prefix: "WatchPrefix", topic: "Subscribe" } as const;
+const ITEM_METHODS = { log: "WatchLog", prefix: "WatchPrefix", topic: "Subscribe" } as const;
+
+export function isItemMethod(method: Method): boolean {
+  return Object.values<Method>(ITEM_METHODS).includes(method);
+}
 
 /** Maximum size of a request that adds items. */
 const MAX_CHANGE_BYTES = 256 * 1_024;

@@ -12,7 +12,7 @@ import type {
   Step,
 } from "./case.ts";
 import { DONE, STATUS } from "./cases/responses.ts";
-import { Feeds, ITEM_METHODS, type Item, type SentRequest } from "./feeds.ts";
+import { Feeds, type Item, isItemMethod, type SentRequest } from "./feeds.ts";
 import type { Command, ResponsePart, RunnerEvent, RunnerProcess } from "./runner-process.ts";
 import { isInRange, Variables } from "./variables.ts";
 import { decodeRequest, encodeResponse, methodNamed, urlOf } from "./wire.ts";
@@ -213,7 +213,7 @@ class Referee {
   #isRequest(event: ClientEvent, method: Method, pattern: RequestPattern): boolean {
     if (event.event !== "request" || event.method.name !== method) return false;
     const { to = event.address, with: fields = {}, singly = false } = pattern;
-    const mustBeItem = !singly && Object.values<Method>(ITEM_METHODS).includes(method);
+    const mustBeItem = !singly && isItemMethod(method);
     if (mustBeItem !== (event.item !== undefined)) return false;
     return to === event.address && this.#variables.match(fields, event.fields);
   }

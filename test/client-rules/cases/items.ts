@@ -1,15 +1,6 @@
 // The steps that the cases of watches, subscriptions and feeds share.
-import type {
-  Case,
-  Ending,
-  Fields,
-  Method,
-  RequestPattern,
-  RequestStep,
-  Response,
-  Step,
-} from "../case.ts";
-import { ITEM_METHODS } from "../feeds.ts";
+import type { Case, Ending, Fields, RequestPattern, RequestStep, Response, Step } from "../case.ts";
+import { isItemMethod } from "../feeds.ts";
 import { ABSENT } from "./responses.ts";
 
 interface ConsumerOptions {
@@ -102,14 +93,22 @@ export function yields(of: string, ...texts: string[]): Step[] {
   return texts.map((text) => ({ yields: text, of, afterMs: 0 }));
 }
 
-/** The same case at nodes that refuse feeds. Each stream must ask for heartbeats. */
-export function singly(given: Case): Case {
+/**
+ * The same cases at nodes that refuse feeds. Each stream must ask for heartbeats. Leaves out long outages, whose many
+ * attempts are slow, and follow the same rules as in a feed.
+ */
+export function singly(cases: readonly Case[]): Case[] {
+  const isLongOutage = ({ steps }: Case) =>
+    steps.flat().some((step) => "whenever" in step && isItemMethod(step.whenever)) &&
+    steps.flat().some((step) => "passMs" in step && step.passMs >= 20_000);
   const alone = (step: Step): Step => {
     const method = "request" in step ? step.request : "whenever" in step ? step.whenever : null;
-    if (!Object.values<Method | null>(ITEM_METHODS).includes(method)) return step;
+    if (method === null || !isItemMethod(method)) return step;
     const fields = { ...(step as RequestPattern).with, heartbeats: true };
     return { ...step, singly: true, with: fields } as Step;
   };
   const refusal: Step = { whenever: "WatchFeed", respond: { error: "not_supported" } };
-  return { ...given, steps: [refusal, given.steps.flat().map(alone)] };
+  return cases
+    .filter((each) => !isLongOutage(each))
+    .map((each) => ({ ...each, steps: [refusal, each.steps.flat().map(alone)] }));
 }

@@ -12,6 +12,14 @@ export interface StartedMembers {
   readonly leader: number;
 }
 
+/** Pause before each poll of a starting member. Faster polls of 16 members would take the processor from them. */
+const POLL_MS = 100;
+
+/** Returns a check that pauses first. */
+export function afterPause(isSo: () => Promise<boolean>): () => Promise<boolean> {
+  return () => Bun.sleep(POLL_MS).then(isSo);
+}
+
 /** Returns the number of the member that all know as their leader. */
 export async function leaderOf(members: readonly Member[]): Promise<number | null> {
   const known = await Promise.all(members.map((member) => member.leader()));
@@ -24,12 +32,16 @@ export async function startMembers(
   stack: AsyncDisposableStack,
 ): Promise<StartedMembers> {
   const start = async (member: Member): Promise<Subprocess> =>
-    stack.adopt(await startProgram(member.command, member), killProcess);
+    stack.adopt(
+      await startProgram(member.command, { ...member, ready: afterPause(member.ready) }),
+      killProcess,
+    );
   const processes = await Promise.all(members.map(start));
   let leader = -1;
-  await waitUntil("a leader", 30_000, async () => {
+  const hasLeader = async (): Promise<boolean> => {
     leader = (await leaderOf(members)) ?? -1;
     return leader >= 0;
-  });
+  };
+  await waitUntil("a leader", 30_000, afterPause(hasLeader));
   return { processes, leader };
 }

@@ -29,8 +29,8 @@ interface System {
 type TopicLoad = (urls: readonly string[]) => Omit<TopicJob, "client" | "work">;
 
 const LANGUAGES: readonly TopicLanguage[] = [
-  { name: "Go", build: goProgram(".", "topics-on-go"), warmUpSeconds: 2 },
-  { name: "Node", build: nodeProgram("topics-on-node.ts"), warmUpSeconds: 3 },
+  { name: "Go", build: goProgram(".", "topics-on-go"), warmUpSeconds: 1 },
+  { name: "Node", build: nodeProgram("topics-on-node.ts"), warmUpSeconds: 2 },
 ];
 
 const NATS_SYSTEM: System = { client: "nats", startServers: natsServers };
@@ -57,6 +57,8 @@ const SMALL_MESSAGES = { bytes: 64, paceMs: 0 };
 const PACED_MESSAGES = { bytes: 32 * 1_024, paceMs: 5 };
 /** Time for a pod to catch up after its freeze, which would otherwise load the next round. */
 const CATCH_UP_MS = 500;
+/** Further warm-up of Hedgerow's nodes, whose compiler would otherwise count as the cost of a delivery. */
+const COMPILE_SECONDS = 6;
 
 /** The publishers call the first server, and the subscribers the second if there is one. */
 function acrossServers(publishers: number, clients: number, subscriptions: number): TopicLoad {
@@ -115,6 +117,7 @@ function contenderOf(
     const servers = await startServers(count, stack);
     const job = { ...load(servers.map(({ url }) => url)), client, work: "topic" } as const;
     const driver = stack.use(await startDriver(command, job));
+    if (client === "hedgerow") await driver.measure(COMPILE_SECONDS);
     const running = stack.move();
     return {
       measure: (seconds) => withServersTime(servers, () => driver.measure(seconds)),

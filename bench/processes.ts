@@ -84,7 +84,7 @@ export async function peakMemoryMb({ pid }: Subprocess): Promise<number> {
 }
 
 /** Processor time of all threads of a process since its start, in µs. NaN on other systems than Linux. */
-export async function processorTimeUs({ pid }: Subprocess): Promise<number> {
+export async function processorTimeUs({ pid }: Pick<Subprocess, "pid">): Promise<number> {
   if (process.platform !== "linux") return Number.NaN;
   const stat = await readFile(`/proc/${pid}/stat`, "utf8");
   const [userTicks, systemTicks] = stat.slice(stat.lastIndexOf(")")).split(" ").slice(12);

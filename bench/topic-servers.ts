@@ -2,7 +2,7 @@
 import type { Subprocess } from "bun";
 import { createClient } from "../src/client/index.ts";
 import { freePort } from "../test/kit/ports.ts";
-import { startMembers, type StartStore } from "./client-cluster.ts";
+import { afterPause, startMembers, type StartStore } from "./client-cluster.ts";
 import { buildBinary } from "./client-drivers.ts";
 import { hedgerowMembers } from "./failover/members.ts";
 import {
@@ -32,7 +32,7 @@ export function hedgerowServers(startStore: StartStore): StartServers {
       const client = createClient({ addresses: url });
       const listsAll = async (): Promise<boolean> =>
         (await client.status({})).members.length === count;
-      await waitUntil("each node lists all members", 30_000, listsAll);
+      await waitUntil("each node lists all members", 30_000, afterPause(listsAll));
     }
     const servers = members.map(({ url }, i) => ({ url, process: processes[i] as Subprocess }));
     return [...servers.slice(leader), ...servers.slice(0, leader)];

@@ -30,6 +30,8 @@ export interface TopicClient {
 
 /** Time to wait for a first message. NATS loses messages until a subscription has reached the publisher's server. */
 const PROBE_MS = 200;
+/** Time after a round's end at which a message counts as lost. */
+const LOSS_MS = 15_000;
 
 /** Prepares the job's work. Returns a function that measures one round: each message from its publish to its last delivery. */
 export async function prepareTopicWork(
@@ -89,7 +91,11 @@ export async function prepareTopicWork(
       } while (performance.now() < started + seconds * 1_000);
       await Promise.all(paced);
     };
-    await Promise.all(Array.from({ length: job.publishers }, runPublisher));
+    const onLoss = (): void => check(false, `a message was lost, after ${gaps - gapsBefore} gaps`);
+    const lossTimer = setTimeout(onLoss, seconds * 1_000 + LOSS_MS);
+    await Promise.all(Array.from({ length: job.publishers }, runPublisher)).finally(() =>
+      clearTimeout(lossTimer),
+    );
     const [elapsedMs, cpu] = [performance.now() - started, process.cpuUsage(cpuBefore)];
     const messages = latencies.count;
     return {

@@ -14,7 +14,10 @@ import (
 	"time"
 )
 
-const probeTime = 200 * time.Millisecond
+const (
+	probeTime = 200 * time.Millisecond
+	lossTime  = 15 * time.Second
+)
 
 type job struct {
 	Client                                   string
@@ -104,6 +107,9 @@ func (w *work) measure(seconds float64) map[string]float64 {
 		}()
 	}
 	started, cpuBefore, gapsBefore := time.Now(), cpuTime(), w.gaps.Load()
+	defer time.AfterFunc(time.Duration(seconds*float64(time.Second))+lossTime, func() {
+		log.Fatalf("the work was not done: a message was lost, after %d gaps", w.gaps.Load()-gapsBefore)
+	}).Stop()
 	for publisher := range w.Publishers {
 		c := w.publishing[publisher%len(w.publishing)]
 		start(func() {

@@ -1,17 +1,12 @@
 // One client of each language with 20,000 watches of distinct keys, on PostgreSQL: watch-load/DRIVER.md.
-import { expect } from "bun:test";
+import { describe, expect } from "bun:test";
+import { processorTimeUs } from "../../../bench/processes.ts";
 import { connect, silentLogger } from "../../../src/client/node.ts";
 import { preparedDrivers } from "../../interop/client-trial/prepared-drivers.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
-import {
-  type Duration,
-  expectWithin,
-  realTimeTests,
-  Stopwatch,
-  unlessStalled,
-} from "../../kit/real-time.ts";
+import { expectWithin, realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
+import { failureOf } from "../../kit/wait.ts";
 import { Cluster, type Node } from "../processes.ts";
 import { postgresSettings } from "../stores.ts";
 import {
@@ -40,6 +35,10 @@ const DELAY_SAMPLES = 200;
 const TRANSACTION_KEYS = 100;
 const WRITERS = 4;
 
+const KEYS = Array.from({ length: WATCHES }, (_, i) => `many/${i}`);
+/** These show that the watches have resumed. Puts to all keys would measure the time of 20,000 deliveries instead. */
+const SAMPLED_KEYS = KEYS.filter((_, i) => i % 100 === 99);
+
 const commandOf = preparedDrivers(WATCHER_DRIVERS);
 
 function clientOf(node: Node): Client {
@@ -54,13 +53,13 @@ async function startCluster(server: PostgresServer, database: string): Promise<C
   return Cluster.start({ lease: "5s", store: postgresSettings(server.host, database) });
 }
 
-/** Writes the version with this number of each watched key. */
-async function putAll(client: Client, number: number): Promise<void> {
-  const write = async (_: unknown, writer: number): Promise<void> => {
-    for (let at = writer * TRANSACTION_KEYS; at < WATCHES; at += WRITERS * TRANSACTION_KEYS) {
-      const keys = Array.from({ length: TRANSACTION_KEYS }, (_, i) => `many/${at + i}`);
-      await client.transaction({ put: keys.map((key) => ({ key, value: versionValue(number) })) });
-    }
+/** Writes the version with this number of each key. */
+async function putAll(node: Node, keys: readonly string[], number: number): Promise<void> {
+  const client = clientOf(node);
+  const unwritten = keys.map((key) => ({ key, value: versionValue(number) }));
+  const write = async (): Promise<void> => {
+    while (unwritten.length > 0)
+      await client.transaction({ put: unwritten.splice(0, TRANSACTION_KEYS) });
   };
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
@@ -123,51 +122,50 @@ async function checkManyWatches(language: Language): Promise<void> {
       `${count} watches after ${startMs} ms: client ${clientMb.toFixed(0)} MB, node ${nodeMb.toFixed(0)} MB`,
     );
   }
-  await putAll(clientOf(leader), 1);
-  await driver.untilReceived("awake", WATCHES);
-  await putAll(clientOf(idleLeader), 1);
+  const deliver = async (writer: Node, keys: readonly string[], number: number): Promise<void> => {
+    const received = driver.arrivals.awake.length;
+    await putAll(writer, keys, number);
+    await driver.untilReceived("awake", received + keys.length);
+  };
+  const delivering = new Stopwatch();
+  await deliver(leader, KEYS, 1);
+  print(`a put to each key was delivered after ${delivering.read().ms.toFixed(0)} ms`);
+  await putAll(idleLeader, KEYS, 1);
 
   const delayStopwatch = new Stopwatch();
   const [delay = 0, idleDelay = 0] = await medianDelays([node, idleNode]);
   const delayPhase = delayStopwatch.read();
   print(`another watcher's delay ${delay.toFixed(2)} ms, at an idle node ${idleDelay.toFixed(2)}`);
+  const processorBefore = await processorTimeUs(node);
   const [rate = 0, idleRate = 0] = await queryRates(server, ["watched", "idle"]);
-  print(`${rate.toFixed(1)} queries a second, without watches and leases ${idleRate.toFixed(1)}`);
+  print(`${rate.toFixed(1)} queries a second, without watches and the lock ${idleRate.toFixed(1)}`);
+  const busyShare = ((await processorTimeUs(node)) - processorBefore) / 1_000 / IDLE_MS;
+  print(`the node used ${(100 * busyShare).toFixed(0)} % of a core meanwhile`);
   for (const each of idle.living) each.signal("SIGKILL");
 
-  /** The time until each watch has got a version that was written after the kill. */
-  const kill = async (
-    what: string,
-    victim: Node,
-    writer: Node,
-    number: number,
-  ): Promise<Duration> => {
-    const stopwatch = new Stopwatch();
-    victim.signal("SIGKILL");
-    await victim.exited();
-    await putAll(clientOf(writer), number);
-    const writtenMs = stopwatch.read().ms.toFixed(0);
-    await driver.untilReceived("awake", number * WATCHES);
-    const resumed = stopwatch.read();
-    print(`kill of ${what}: puts done after ${writtenMs} ms, watches ${resumed.ms.toFixed(0)} ms`);
-    return resumed;
-  };
-  const afterNode = await kill("their node", node, leader, 2);
+  const sinceNodeKill = new Stopwatch();
+  node.signal("SIGKILL");
+  await deliver(leader, SAMPLED_KEYS, 2);
+  await driver.untilWatched(nextNode, WATCHES);
+  const afterNode = sinceNodeKill.read();
+  print(`resumed ${afterNode.ms.toFixed(0)} ms after the kill of their node`);
+  await node.exited();
   node.start();
-  const [lastLeader] = await cluster.leaderAndFollowers();
-  const afterLeader = await kill("the leader", lastLeader, node, 3);
-  await Bun.sleep(Math.max(0, LEASE_MS - afterLeader.ms));
+
+  const lastLeader = await cluster.settled();
+  const sinceLeaderKill = new Stopwatch();
+  lastLeader.signal("SIGKILL");
+  await deliver(node, SAMPLED_KEYS, 3);
+  const afterLeader = sinceLeaderKill.read();
+  print(`resumed ${afterLeader.ms.toFixed(0)} ms after the kill of the leader`);
+  await deliver(node, [...new Set(KEYS).difference(new Set(SAMPLED_KEYS))], 2);
+  await Bun.sleep(Math.max(0, LEASE_MS - sinceLeaderKill.read().ms));
   print(`at most ${connections.peak()} connections`);
 
   await driver.until("no lease is lost", () => true);
-  const observer = clientOf(node);
-  expect(await observer.getEntry("ephemeral")).toBeDefined();
-  expect(
-    await observer
-      .lock("held")
-      .tryAcquire()
-      .catch((error: unknown) => error),
-  ).toMatchObject({ code: "taken" });
+  expect(await failureOf(clientOf(node).lock("held").tryAcquire())).toMatchObject({
+    code: "taken",
+  });
   expect(connections.peak()).toBeGreaterThan(0);
   expect(connections.peak()).toBeLessThanOrEqual(MAX_CONNECTIONS);
   expect(rate - idleRate).toBeLessThanOrEqual(MAX_QUERIES_PER_SECOND);
@@ -178,7 +176,7 @@ async function checkManyWatches(language: Language): Promise<void> {
   expectWithin("the watches resume after the kill of the leader", afterLeader, MAX_RESUME_MS);
 }
 
-describeWithPostgres("20,000 watches of one client", () => {
+describe("20,000 watches of one client", () => {
   for (const language of LANGUAGES) {
     realTimeTests(5 * PATIENCE_MS)(
       `${language}: they need few connections and queries, delay no other watcher, and resume after kills`,

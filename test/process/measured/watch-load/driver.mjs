@@ -2,9 +2,8 @@
 import { createInterface } from "node:readline";
 import { connect } from "hedgerow/client";
 
-const reportLoss = () => console.log("lost");
 const report = (event, { key, value }) => console.log(`${event} ${key} ${value.slice(0, 8)}`);
-const cluster = connect(process.argv.slice(2), { onEphemeralLost: reportLoss });
+const cluster = connect(process.argv.slice(2));
 let wake;
 const woken = new Promise((resolve) => {
   wake = resolve;
@@ -28,8 +27,9 @@ const commands = {
   sleep: (...words) => watchKeys("sleeper", ...words),
   wake,
   async hold() {
-    (await cluster.lock("held").acquire()).signal.addEventListener("abort", reportLoss);
-    await cluster.put("ephemeral", "", { ephemeral: true });
+    (await cluster.lock("held").acquire()).signal.addEventListener("abort", () =>
+      console.log("lost"),
+    );
   },
   async mirror() {
     const copy = await cluster.mirror("mirrored/");

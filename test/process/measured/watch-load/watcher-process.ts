@@ -90,13 +90,13 @@ export class WatcherProcess implements AsyncDisposable {
     return this.memory;
   }
 
-  /** Number of the driver's TCP sockets. */
+  /** Number of the driver's sockets, without its Unix sockets. The kernel's list of TCP sockets takes too long to read. */
   get connections(): number {
     const folder = `/proc/${this.#child.pid}`;
-    const sockets = readFileSync(`${folder}/net/tcp`, "utf8").trim().split("\n");
-    const links = new Set(sockets.map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`));
-    return readdirSync(`${folder}/fd`).filter((fd) => links.has(linkOf(`${folder}/fd/${fd}`)))
-      .length;
+    const links = readdirSync(`${folder}/fd`).map((fd) => linkOf(`${folder}/fd/${fd}`));
+    const unixSockets = readFileSync(`${folder}/net/unix`, "utf8").split("\n");
+    const unixLinks = new Set(unixSockets.map((line) => `socket:[${line.split(/\s+/)[6]}]`));
+    return links.filter((link) => link.startsWith("socket:") && !unixLinks.has(link)).length;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

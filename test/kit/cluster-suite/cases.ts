@@ -138,6 +138,16 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     same([updates, [...mirror.keys()]], [[[x, y]], [y]]);
   },
 
+  async "a subscriber gets the messages of concurrent calls in their order"({ a, name }) {
+    const messages = await a.subscribe(name);
+    await Promise.all(["1", "2", "3"].map((data) => a.publish(name, data)));
+    const seen: string[] = [];
+    // A stalled member causes a gap, but the messages of the subscriber's own node still arrive.
+    for await (const { gap, data } of messages) if (!gap && seen.push(text(data)) === 3) break;
+    same(seen, ["1", "2", "3"]);
+    await fails(() => a.publish(name, new Uint8Array(256 * 1024 + 1)), "too_large");
+  },
+
   async "messages reach the leader, the owner of a key and the chosen members"({ a, name }) {
     same(text(await a.send("hi")), "leader: hi");
     same(text(await a.sendToOwner(name, new TextEncoder().encode("hi"))), "owner: hi");

@@ -90,7 +90,7 @@ def test_reads_that_no_batch_carries_take_four_connections(node: Node, monkeypat
 def test_without_a_node_the_watches_that_wait_for_their_first_read_fail_with_the_others() -> None:
     async def main() -> None:
         async with hedgerow.connect_async(f"http://127.0.0.1:{free_port()}", token=token, timeout=0.01) as cluster:
-            starts = (cluster.watch(str(number)).__aenter__() for number in range(1000))
+            starts = (cluster._streams.get().position_reads.read_newest(str(number)) for number in range(1000))
             errors = await asyncio.gather(*starts, return_exceptions=True)
         assert all(isinstance(error, hedgerow.HedgerowError) for error in errors)
 

@@ -48,7 +48,7 @@ class AsyncWatch(Generic[Item]):
     async def __aenter__(self) -> Self:
         try:
             async with self._reading:
-                stream = self._open()
+                stream = await self._open()
                 while not self._has_ended(stream) and not stream.try_start():
                     await stream.wait()
             if isinstance(stream, Subscription) and not stream.is_confirmed:
@@ -68,7 +68,7 @@ class AsyncWatch(Generic[Item]):
 
     async def __anext__(self) -> Item:
         async with self._reading:
-            stream = self._open()
+            stream = await self._open()
             try:
                 if now() > self._slice_ends_at:
                     await stream.streams.pacer.yield_turn()
@@ -113,9 +113,10 @@ class AsyncWatch(Generic[Item]):
         stream.streams.calls.closed.raise_if_set()
         return False
 
-    def _open(self) -> ResumedStream[Any, Item]:
+    async def _open(self) -> ResumedStream[Any, Item]:
         streams = self._streams.get()
         if self._reader is None:
+            await streams.pacer.admit()  # a program may start thousands of watches in one turn
             return self._start(self._create(streams))
         stream = self._reader.stream
         if stream.streams is streams or self._is_stopped():

@@ -27,6 +27,11 @@ class Pacer:
         self._wakes += 1
         waiter.set_result(None)
 
+    async def admit(self) -> None:
+        """Returns at once, unless this turn has had all its wake-ups."""
+        self.wake(waiter := self.loop.create_future())
+        await waiter
+
     async def drain(self) -> None:
         """Waits for the wake-ups that are queued now."""
         if self._queued:

@@ -137,13 +137,16 @@ class ResumedStream(ABC, Generic[Response, Item]):
         if self._failures not in end.pauses:
             end.pauses[self._failures] = Pause(calls.retry_delay(error, self._failures))
         self._pause = end.pauses[self._failures]
-        if error.code == "unauthenticated" and self._token_refusals < _MAX_UNAUTHENTICATED_REOPENS:
+        if error.code == "unauthenticated" and self._may_try_token():
             self._token_refusals += 1
         elif not calls.closed.is_aborted and self._may_retry(error, connection, self._pause.seconds):
             self._failures += 1
         else:
             raise error.copy() from error.__cause__  # many streams may share the error
         return error
+
+    def _may_try_token(self) -> bool:
+        return self._token_refusals < _MAX_UNAUTHENTICATED_REOPENS
 
     def _may_retry(self, error: HedgerowError, connection: Connection, pause: float) -> bool:
         if error.code == "overloaded":

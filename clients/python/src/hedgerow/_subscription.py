@@ -69,6 +69,9 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
         if self.is_confirmed:
             super()._note_heartbeat()
 
+    def _may_try_token(self) -> bool:
+        return self.is_confirmed and super()._may_try_token()
+
     def _may_retry(self, error: HedgerowError, connection: Connection, pause: float) -> bool:
         unsupported = missing_topics_error(connection.address, error)
         if not self.is_confirmed:

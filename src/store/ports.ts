@@ -256,6 +256,14 @@ export interface Lookup {
   readonly locks: readonly string[];
 }
 
+export interface LookupOptions extends CallOptions {
+  /**
+   * Whether the lookup reads at once, like any other read. By default PostgreSQL first waits until no commit that this
+   * process has abandoned can take effect, for callers that act on the rows that they do not find.
+   */
+  readonly ignoresAbandonedCommits?: boolean | undefined;
+}
+
 /** A version without its value. */
 export type VersionHead = Omit<StoredEntry, "value">;
 
@@ -365,7 +373,7 @@ export interface LogStore {
    */
   commit(commit: Commit, fence: Fence | null, options?: CallOptions): Promise<CommitOutcome>;
   /** Reads versions and tokens in one snapshot. Each list has at most MAX_BATCH_ENTRIES items. */
-  lookUp(lookup: Lookup, options?: CallOptions): Promise<LookupResult>;
+  lookUp(lookup: Lookup, options?: LookupOptions): Promise<LookupResult>;
   /** The table's end: no version has a greater timestamp, and every later commit has. It never decreases. */
   end(options?: CallOptions): Promise<number>;
   /**

@@ -192,7 +192,10 @@ export class StoreLink {
       log: {
         abilities: (options) => this.#abilities(log, options),
         commit: (commit, fence, options) => this.#commit(log, commit, fence, options),
-        lookUp: (lookup, options) => this.#call("look up", options, () => log.lookUp(lookup)),
+        lookUp: (lookup, options) =>
+          this.#call("look up", options, () =>
+            log.lookUp(lookup, { ignoresAbandonedCommits: options?.ignoresAbandonedCommits }),
+          ),
         end: (options) => this.#call("end", options, () => log.end()),
         changes: (prefix, after, size, options) =>
           this.#call("changes", options, () => log.changes(prefix, after, size)),

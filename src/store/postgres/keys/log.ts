@@ -63,11 +63,11 @@ export function postgresLog(
 
     commit: (commit, fence, options = {}) => commits.commit(commit, fence, options),
 
-    /** Waits for abandoned commits, since the caller acts on the rows that it does not find. */
+    /** By default waits for abandoned commits, since the caller acts on the rows that it does not find. */
     async lookUp(lookup, options = {}) {
       checkLookup(lookup);
       const rest = timeLeft(clock, options);
-      await commits.settle("look up", rest);
+      if (options.ignoresAbandonedCommits !== true) await commits.settle("look up", rest);
       return lookUp(reads, tables, order.time, lookup, rest());
     },
 

@@ -66,6 +66,19 @@ describeWithPostgres("a commit on PostgreSQL that fails half-way", () => {
     expect(await log.read("k", -1)).toMatchObject([{ id: "1" }]);
   });
 
+  test("delays no lookup that ignores abandoned commits", async () => {
+    const { server, relay, log } = await openLog("ignored_commits");
+    const commit = await hold(server, "LOCK ignored_commits_locks_last IN EXCLUSIVE MODE");
+    const lost = expectCode(append(log, [entry("k", "2", "v")]), "outcome_unknown");
+    await blocked(server, "ignored_commits_locks", 1);
+    relay.breakAll();
+    await lost;
+    const lookup = { keys: ["k"], ids: [], locks: [] };
+    const { newest } = await log.lookUp(lookup, { ignoresAbandonedCommits: true });
+    expect(newest).toMatchObject([{ id: "1" }]);
+    await commit();
+  });
+
   test("without a connection nothing is written", async () => {
     const { relay, log } = await openLog("unsent");
     await relay[Symbol.asyncDispose]();

@@ -38,7 +38,7 @@ export interface ScanClient {
   onUnreachable(error: HedgerowError): void;
 }
 
-/** Finds commits that nobody reports, with one read of the table's changes for any number of watchers. */
+/** Finds commits that no node reports, with one read of the table's changes for any number of watchers. */
 export class ChangeScanner {
   #running = false;
   /** Ends the pause in progress. */

@@ -34,7 +34,7 @@ const MAX_LISTED_LENGTH = 32 * 1024;
 /** Without a reason, each `abort` would create an exception with a stack trace. */
 const POLL_ENDED = "the poll has ended";
 
-/** What a request asks for: the written ones among the names that it lists, or all written keys. */
+/** The kind of a request: for the listed names that were written, or for all written keys. */
 type RequestKind = "listed-names" | "all-keys";
 
 /** The commits that the leader's responses leave out. The node scans for them. */
@@ -42,8 +42,9 @@ type Unreported = "none" | "prefixes" | "any";
 
 /**
  * Notifies this node's watch targets when they were written. One request to the leader covers all targets, and the
- * leader responds when one was written. With many targets the node asks for all written keys, and filters them. While the leader is silent or unreachable, nodes commit by themselves, so a
- * `ChangeScanner` reads the table instead. Nothing runs while nothing is watched.
+ * leader responds when one was written. With many targets the node asks for all written keys, and filters them.
+ * While the leader is silent or unreachable, nodes commit by themselves, so a `ChangeScanner` reads the table instead.
+ * Nothing runs while nothing is watched.
  */
 export class CommitFeed {
   /** The leader's commits that this node knows. */

@@ -13,6 +13,7 @@ import { isPurge, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
 import {
   type PageSource,
+  type ReadCaller,
   readDespiteOutages,
   type SharedPage,
   type SignalKind,
@@ -31,8 +32,8 @@ export class KeyPageSource implements PageSource<LogCursor | null, VersionsAfter
     return started?.timestamp === wanted?.timestamp && started?.id === wanted?.id;
   }
 
-  read(after: LogCursor | null, signal: SignalKind): Promise<VersionsAfter> {
-    return this.reader.readAfter(this.key, after, signal);
+  read(after: LogCursor | null, signal: SignalKind, caller: ReadCaller): Promise<VersionsAfter> {
+    return this.reader.readAfter(this.key, after, signal, caller);
   }
 }
 
@@ -85,10 +86,10 @@ export class KeyWatch {
     if (fromId === "") return START;
     if (fromId !== undefined) checkVersionId(fromId);
     const completeAt = this.options.runtime.clock.now();
-    const newest = await reader.readNewest(key);
+    const newest = await reader.readNewest(key, this.operation);
     const startsAtEnd = fromId === undefined || (fromId === newest?.id && fromId !== NO_APPEND_ID);
     if (startsAtEnd) return advance(START, newest === null ? [] : [newest], completeAt);
-    const version = await reader.findVersion(key, fromId);
+    const version = await reader.findVersion(key, fromId, this.operation);
     if (version && version.timestamp > 0) return advance(START, [version], START.completeAt);
     // The version of a `-` row has its position, even if the row has been replaced.
     const timestamp = Number(/^-@(\d{1,16})$/.exec(fromId)?.[1]);
@@ -102,7 +103,7 @@ export class KeyWatch {
 
   /** Throws `expired` if versions between the position and the page may have been deleted. */
   async #readAfter(position: KeyPosition): Promise<SharedPage<VersionsAfter>> {
-    const read = await this.target.read(position.after);
+    const read = await this.target.read(position.after, this.operation);
     const isLate = this.options.runtime.clock.now() - position.completeAt > SURELY_KEPT_MS;
     if (isLate && (await this.#mayHaveMissed(position, read.page.rows[0]))) {
       throw expiredError(this.target.source.key, position.anchor);
@@ -124,7 +125,7 @@ export class KeyWatch {
 
   #find({ id }: LogCursor): Promise<StoredEntry | null> {
     const { key, reader } = this.target.source;
-    return reader.findVersion(key, id);
+    return reader.findVersion(key, id, this.operation);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { ChangePage } from "../../store/ports.ts";
-import type { PageSource, SignalKind } from "./watch-target.ts";
+import type { PageSource, ReadCaller, SignalKind } from "./watch-target.ts";
 import type { WatchedPrefixReader } from "./watched-prefix-reader.ts";
 
 /** Timestamps between which a prefix has no visible version: above `after`, and up to `until`. */
@@ -25,11 +25,11 @@ export class PrefixPageSource implements PageSource<number, ChangePage> {
     return started <= wanted;
   }
 
-  async read(after: number, signal: SignalKind): Promise<ChangePage> {
+  async read(after: number, signal: SignalKind, caller: ReadCaller): Promise<ChangePage> {
     const quiet = this.#quiet;
     const start = quiet !== null && after >= quiet.after ? Math.max(after, quiet.until) : after;
     try {
-      const page = await this.reader.readChanges(this.prefix, start, signal);
+      const page = await this.reader.readChanges(this.prefix, start, signal, caller);
       const lastVersion = page.entries.at(-1)?.timestamp ?? after;
       if (!page.more) this.#quiet = { after: lastVersion, until: page.position, state: "open" };
       return page;
@@ -40,7 +40,7 @@ export class PrefixPageSource implements PageSource<number, ChangePage> {
   }
 
   /** Skips the other keys' rows up to the table's end or the prefix's next version, and wakes no watcher. */
-  async catchUp(): Promise<void> {
+  async catchUp(caller: ReadCaller): Promise<void> {
     const quiet = this.#quiet;
     if (quiet?.state !== "open") return;
     quiet.state = "closed";
@@ -49,6 +49,7 @@ export class PrefixPageSource implements PageSource<number, ChangePage> {
         this.prefix,
         quiet.until,
         "poll",
+        caller,
       );
       const [first] = entries;
       quiet.until = first === undefined ? position : first.timestamp - 1;

@@ -89,9 +89,9 @@ export class PrefixWatch {
   }
 
   async #readChanges(after: number): Promise<Step> {
-    const { page, signals, readAt } = await this.target.read(after);
+    const { page, signals, readAt } = await this.target.read(after, this.operation);
     const isLate = this.options.runtime.clock.now() - this.#completeAt > SURELY_KEPT_MS;
-    if (isLate && after < (await this.target.source.reader.readFloor())) {
+    if (isLate && after < (await this.target.source.reader.readFloor(this.operation))) {
       throw belowFloorError("watch");
     }
     // A shared read may have ended before this watcher's position.

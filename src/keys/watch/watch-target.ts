@@ -1,18 +1,39 @@
 import { HedgerowError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import { backoffMs, type CallOptions, type Clock, type Runtime } from "../../runtime/runtime.ts";
+import { backoffMs, type Clock, type Runtime } from "../../runtime/runtime.ts";
+import type { LookupOptions } from "../../store/ports.ts";
 
-/** Limits of one read. */
-export const READ_LIMITS: CallOptions = { timeoutMs: 5_000 };
+/** Options of one read. A watcher takes no missing row as final: it finds a late commit with a later read. */
+export const READ_LIMITS: LookupOptions = { timeoutMs: 5_000, ignoresAbandonedCommits: true };
 /** Pauses between reads while the store does not respond, in milliseconds. */
 const PAUSE_MS = { first: 100, longest: 5_000 };
 
 /** The reason for a read. `write`: a write of the target was reported. `poll`: any other, so the read seldom finds one. */
 export type SignalKind = "write" | "poll";
 
+/** Ends the work for a watcher that has left. No caller sees it, so all share one error and its stack trace. */
+export const WATCHER_LEFT = new HedgerowError("canceled", "watch: the watcher has left");
+
+/** Whoever waits for a read. If it has ended before the read's turn, the read fails with that reason and costs no query. */
+export type ReadCaller = Pick<Operation, "ended">;
+
+/** The watchers that share a read. It has ended when all of them have. */
+class SharedCaller implements ReadCaller {
+  constructor(readonly callers: ReadCaller[]) {}
+
+  get ended(): HedgerowError | null {
+    let reason: HedgerowError | null = null;
+    for (const caller of this.callers) {
+      reason = caller.ended;
+      if (reason === null) break;
+    }
+    return reason;
+  }
+}
+
 /** The versions of a key or prefix in the store. */
 export interface PageSource<Position, Page> {
-  read(after: Position, signal: SignalKind): Promise<Page>;
+  read(after: Position, signal: SignalKind, caller: ReadCaller): Promise<Page>;
   /** Whether a read after the position `started` also serves a watcher at `wanted`. */
   serves(started: Position, wanted: Position): boolean;
 }
@@ -25,6 +46,12 @@ export interface SharedPage<Page> {
   readonly readAt: number;
 }
 
+interface RunningRead<Position, Page> {
+  readonly after: Position;
+  readonly caller: SharedCaller;
+  readonly result: Promise<SharedPage<Page>>;
+}
+
 /** State that all watchers of one key or prefix on this node share: change signals, and the read in progress. */
 export class WatchTarget<Position, Page, Source extends PageSource<Position, Page>> {
   #signals = 0;
@@ -32,7 +59,7 @@ export class WatchTarget<Position, Page, Source extends PageSource<Position, Pag
   #signal: SignalKind = "poll";
   /** null while no watcher waits. */
   #nextSignal: PromiseWithResolvers<void> | null = null;
-  #reading: { readonly after: Position; readonly result: Promise<SharedPage<Page>> } | null = null;
+  #reading: RunningRead<Position, Page> | null = null;
   #watchers = 0;
   /** null for a key, whose watchers report no outage. */
   #outageListeners: Set<(error: HedgerowError) => void> | null = null;
@@ -41,6 +68,11 @@ export class WatchTarget<Position, Page, Source extends PageSource<Position, Pag
     readonly source: Source,
     private readonly clock: Clock,
   ) {}
+
+  /** Not null when the last watcher has left. */
+  get ended(): HedgerowError | null {
+    return this.#watchers === 0 ? WATCHER_LEFT : null;
+  }
 
   /** Adds a watcher. Its caller may know a write that the read in progress lacks. */
   enter(): void {
@@ -81,10 +113,15 @@ export class WatchTarget<Position, Page, Source extends PageSource<Position, Pag
   }
 
   /** Reads the versions after a position, or joins a read that has them. */
-  read(after: Position): Promise<SharedPage<Page>> {
+  read(after: Position, watcher: ReadCaller): Promise<SharedPage<Page>> {
     const running = this.#reading;
-    if (running !== null && this.source.serves(running.after, after)) return running.result;
-    const reading = { after, result: this.#readPage(after) };
+    // A read whose watchers have all left may have been dropped already.
+    if (running?.caller.ended === null && this.source.serves(running.after, after)) {
+      running.caller.callers.push(watcher);
+      return running.result;
+    }
+    const caller = new SharedCaller([watcher]);
+    const reading = { after, caller, result: this.#readPage(after, caller) };
     this.#reading = reading;
     const end = () => {
       if (this.#reading === reading) this.#reading = null;
@@ -100,12 +137,12 @@ export class WatchTarget<Position, Page, Source extends PageSource<Position, Pag
     return this.#nextSignal.promise;
   }
 
-  async #readPage(after: Position): Promise<SharedPage<Page>> {
+  async #readPage(after: Position, caller: ReadCaller): Promise<SharedPage<Page>> {
     const signals = this.#signals;
     const signal = this.#signal;
     this.#signal = "poll";
     const readAt = this.clock.now();
-    return { page: await this.source.read(after, signal), signals, readAt };
+    return { page: await this.source.read(after, signal, caller), signals, readAt };
   }
 }
 

@@ -1,6 +1,7 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { KeyPageSource, type KeyTarget } from "./key-watch.ts";
+import type { PacedRounds } from "./paced-rounds.ts";
 import { PrefixMap } from "./prefix-map.ts";
 import { PrefixPageSource } from "./prefix-page-source.ts";
 import type { PrefixTarget } from "./prefix-watch.ts";
@@ -16,9 +17,9 @@ export const MAX_WATCHED_NAMES = 100_000;
 const MAX_WATCHED_LENGTH = 16 * 1024 * 1024;
 
 /** The targets of one kind by name. Each kind has its own poller, since only reads of one kind share a query. */
-interface TargetsOfKind<Target> {
+interface TargetsOfKind<Target extends KeyTarget | PrefixTarget> {
   readonly byName: Map<string, Target>;
-  readonly poller: TargetPoller;
+  readonly poller: TargetPoller<Target>;
   create(name: string): Target;
 }
 
@@ -33,6 +34,7 @@ export class WatchTargets {
   readonly #prefixes = new PrefixMap<PrefixTarget>();
   readonly #keyKind: TargetsOfKind<KeyTarget>;
   readonly #prefixKind: TargetsOfKind<PrefixTarget>;
+  readonly #catchUps: PacedRounds<PrefixTarget>;
   /** Length of all keys and prefixes. */
   #length = 0;
 
@@ -54,6 +56,7 @@ export class WatchTargets {
       poller: new TargetPoller(options),
       create: (prefix) => new WatchTarget(new PrefixPageSource(prefix, prefixReader), clock),
     };
+    this.#catchUps = this.#prefixKind.poller.addRounds((targets) => this.#catchUp(targets));
   }
 
   get size(): number {
@@ -102,11 +105,7 @@ export class WatchTargets {
 
   /** Lets each prefix skip the other keys' rows, so its next read need not. */
   catchUpPrefixes(): void {
-    const sources = this.#prefixes.values().map(({ source }) => source.catchUp());
-    Promise.all(sources).catch((error: unknown) => {
-      // The watchers' own reads skip these rows, and show them the failure.
-      this.options.logger.debug("cannot read the table's changes", errorFields(error));
-    });
+    this.#catchUps.start();
   }
 
   /** Reports an outage of the store to the watchers of prefixes. The watch of a key reports no outage. */
@@ -118,6 +117,14 @@ export class WatchTargets {
   stop(): void {
     this.#keyKind.poller.stop();
     this.#prefixKind.poller.stop();
+  }
+
+  #catchUp(targets: ReadonlySet<PrefixTarget>): void {
+    const catchUps = targets.values().map((target) => target.source.catchUp(target));
+    Promise.all(catchUps).catch((error: unknown) => {
+      // The watchers' own reads skip these rows, and show them the failure.
+      this.options.logger.debug("cannot read the table's changes", errorFields(error));
+    });
   }
 
   #use<Target extends KeyTarget | PrefixTarget>(

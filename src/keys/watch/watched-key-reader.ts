@@ -4,7 +4,7 @@ import type { StoredLogOptions } from "../options.ts";
 import { readPurgeTombstones, sinceLastPurges } from "../read/hidden-versions.ts";
 import { BatchedRead, MIN_SHARED_READS } from "./batched-read.ts";
 import { ReadQueue } from "./read-queue.ts";
-import { READ_LIMITS, type SignalKind } from "./watch-target.ts";
+import { READ_LIMITS, type ReadCaller, type SignalKind } from "./watch-target.ts";
 
 /** Maximum versions of one read. With the largest values that is 64 MiB. */
 const PAGE_ENTRIES = 32;
@@ -50,13 +50,13 @@ export class WatchedKeyReader {
   }
 
   /** The key's newest version; null without one. */
-  readNewest(key: string): Promise<VersionHead | null> {
-    return this.#newest.readNow(key);
+  readNewest(key: string, caller: ReadCaller): Promise<VersionHead | null> {
+    return this.#newest.readNow(key, caller);
   }
 
   /** The version with this id; null if it does not exist. */
-  findVersion(key: string, id: string): Promise<StoredEntry | null> {
-    return this.#versions.readNow({ key, id });
+  findVersion(key: string, id: string, caller: ReadCaller): Promise<StoredEntry | null> {
+    return this.#versions.readNow({ key, id }, caller);
   }
 
   /** The visible versions after a position. `signal` is the reason for the read. */
@@ -64,12 +64,13 @@ export class WatchedKeyReader {
     key: string,
     after: LogCursor | null,
     signal: SignalKind,
+    caller: ReadCaller,
   ): Promise<VersionsAfter> {
     if (signal === "poll") {
       if (this.#queue.isFull) await this.#queue.gather();
-      if (await this.#isAtEnd.read({ key, after })) return NO_VERSIONS;
+      if (await this.#isAtEnd.read({ key, after }, caller)) return NO_VERSIONS;
     }
-    return await this.#queue.run(() => this.#readVersionsAfter(key, after));
+    return await this.#queue.run(caller, () => this.#readVersionsAfter(key, after));
   }
 
   async #readVersionsAfter(key: string, after: LogCursor | null): Promise<VersionsAfter> {
@@ -83,10 +84,10 @@ export class WatchedKeyReader {
 
   async #readNewest(keys: readonly string[]): Promise<readonly (VersionHead | null)[]> {
     const store = this.#store;
-    // Unlike a lookup on PostgreSQL, a plain read does not wait for this node's abandoned commits.
     if (keys.length < MIN_SHARED_READS)
       return await Promise.all(keys.map(async (key) => (await store.read(key, 0))[0] ?? null));
-    return (await store.lookUp({ keys, ids: [], locks: [] })).newest;
+    return (await store.lookUp({ keys, ids: [], locks: [] }, { ignoresAbandonedCommits: true }))
+      .newest;
   }
 
   /** For each read, true if no version follows its position. False: the key must be read. */

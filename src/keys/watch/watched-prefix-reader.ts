@@ -1,4 +1,3 @@
-import type { Operation } from "../../runtime/operation.ts";
 import type { ChangePage, LogStore } from "../../store/ports.ts";
 import { floorOf, readFloorRow } from "../expiry/floor.ts";
 import type { StoredLogOptions } from "../options.ts";
@@ -9,7 +8,7 @@ import { readSnapshot, type SnapshotPart } from "../read/snapshot.ts";
 import { BatchedRead } from "./batched-read.ts";
 import { ReadQueue } from "./read-queue.ts";
 import { type PrefixRead, scanForPrefixes } from "./shared-scan.ts";
-import { READ_LIMITS, type SignalKind } from "./watch-target.ts";
+import { READ_LIMITS, type ReadCaller, type SignalKind } from "./watch-target.ts";
 import { readWholeChanges, withoutPurgedChanges } from "./whole-changes.ts";
 
 /** Limits of shared scans. All watchers of a scan continue in one turn of the event loop, which its size keeps short. */
@@ -42,32 +41,36 @@ export class WatchedPrefixReader {
     });
   }
 
-  /** The next part of a snapshot. The read is dropped if the watcher's operation ends before its turn. */
+  /** The next part of a snapshot. */
   async readSnapshot(
     prefix: string,
     from: SnapshotCursor | null,
-    operation: Operation,
+    caller: ReadCaller,
   ): Promise<SnapshotPart> {
     const read = { what: "watch", prefix, limit: PAGE_SIZE.count, from } as const;
-    const part = await this.#snapshots.run(async () => {
-      operation.check();
-      return await readSnapshot(this.options, read, READ_LIMITS);
-    });
+    const part = await this.#snapshots.run(caller, () =>
+      readSnapshot(this.options, read, READ_LIMITS),
+    );
     if (this.#snapshots.isFull && part.cursor.snapshot === null) await this.#snapshots.gather();
     return part;
   }
 
   /** The visible changes after a position. `signal` is the reason for the read. Throws `expired` beyond the table's end. */
-  async readChanges(prefix: string, after: number, signal: SignalKind): Promise<ChangePage> {
+  async readChanges(
+    prefix: string,
+    after: number,
+    signal: SignalKind,
+    caller: ReadCaller,
+  ): Promise<ChangePage> {
     const mayShare = signal === "poll" || this.#changes.isFull;
     if (this.#changes.isFull) await this.#changes.gather();
-    const shared = mayShare ? await this.#scans.read({ prefix, after }) : null;
-    return shared ?? (await this.#changes.run(() => this.#readAlone(prefix, after)));
+    const shared = mayShare ? await this.#scans.read({ prefix, after }, caller) : null;
+    return shared ?? (await this.#changes.run(caller, () => this.#readAlone(prefix, after)));
   }
 
   /** The greatest timestamp of a tombstone that may be erased, read after this call. */
-  readFloor(): Promise<number> {
-    return this.#floor.readNow(null);
+  readFloor(caller: ReadCaller): Promise<number> {
+    return this.#floor.readNow(null, caller);
   }
 
   async #readAlone(prefix: string, after: number): Promise<ChangePage> {

@@ -1,5 +1,5 @@
 import type { LogEntry } from "../../api/keys.ts";
-import { HedgerowError } from "../../errors.ts";
+import type { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
@@ -9,10 +9,8 @@ import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../api/wat
 import { CommitFeed } from "./commit-feed.ts";
 import { KeyWatch } from "./key-watch.ts";
 import { PrefixWatch } from "./prefix-watch.ts";
+import { WATCHER_LEFT } from "./watch-target.ts";
 import { WatchTargets } from "./watch-targets.ts";
-
-/** Ends the operation of a watcher that has left. No caller sees it, so all share one error and its stack trace. */
-const LEFT = new HedgerowError("canceled", "watch: the watcher has left");
 
 /** A watcher's operation, and whether its caller has ended it. */
 interface WatchCall {
@@ -90,7 +88,7 @@ export class Watchers {
     const end = items.return.bind(items);
     items.return = (value) => {
       call.hasLeft = true;
-      operation.cancel(LEFT);
+      operation.cancel(WATCHER_LEFT);
       return end(value);
     };
     return items;

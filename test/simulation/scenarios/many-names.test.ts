@@ -1,11 +1,14 @@
 // A node that watches more keys and prefixes than its requests list.
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { type AwaitCommitsRequest, ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-feed.ts";
+import { PrefixPageSource } from "../../../src/keys/watch/prefix-page-source.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import { append } from "../../kit/append.ts";
+import { atEnd } from "../../kit/at-end.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { changedStore } from "../world/changed-store.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
@@ -178,6 +181,23 @@ test("quiet prefixes catch up with a shared scan, which wakes no watcher", () =>
   story.until("the watcher has its change", 16, () => watchers[7]?.entries.length === 1);
 });
 
+test("prefixes that have caught up pause for 0.1 ms each before they do so again", () => {
+  const [leader, node] = start();
+  watchPrefixes(node, 1_000);
+  story.pass(2_000);
+  const token = story.observer.tokens.at(-1) as number;
+  const reportCommits = () => leader.core.log.reader.committed(token, Array(5_000).fill("other"));
+  const catchUp = spyOn(PrefixPageSource.prototype, "catchUp");
+  atEnd(() => catchUp.mockRestore());
+  reportCommits();
+  story.until("the first prefixes catch up", 50, () => catchUp.mock.calls.length > 0);
+  reportCommits();
+  story.pass(50);
+  expect(catchUp).toHaveBeenCalledTimes(1_000);
+  story.pass(100);
+  expect(catchUp).toHaveBeenCalledTimes(2_000);
+});
+
 test("after more puts than the leader remembers, a lookup finds the written keys", () => {
   const [leader, node] = start();
   const watchers = watchKeys(node, 1_000);
@@ -282,6 +302,65 @@ test("without its store, each of many new watchers of prefixes reports the outag
   );
   story.cluster.storeFaults.cutOff = new Set();
   passUntil("all are synced", 15_000, () => watchers.every(({ synced }) => synced));
+});
+
+test("without its store, each of many new watchers of keys fails after one timeout", () => {
+  const [, node] = start();
+  story.cluster.storeFaults.cutOff = new Set([node.address]);
+  const watchers = watchKeys(node, 100);
+  story.pass(10_100);
+  expect(watchers.map(({ error }) => error?.code)).toEqual(Array(100).fill("timeout"));
+});
+
+test.each([
+  ["first lookups", "look up|get", (node: SimulatedNode) => watchKeys(node, 300), 2],
+  ["reads of keys", "read on", (node: SimulatedNode) => watchKeys(node, 300, ""), 33],
+] as const)(
+  "the waiting %s of watchers that have left cost no query",
+  (_, what, watch, running) => {
+    const [, node] = start();
+    writeUnreported(range(300).map(keyOf), "id");
+    const isRead = new RegExp(`^(${what})$`);
+    story.cluster.storeFaults.lateMs = (_, call) => (isRead.test(call) ? 1_000 : 0);
+    story.recordTrace();
+    const watchers = watch(node);
+    story.pass(100);
+    for (const watcher of watchers) watcher.end();
+    story.pass(12_000);
+    expect(reads(what)).toBe(running);
+  },
+);
+
+test("a waiting read is made for a watcher that has joined it, although its first watcher has left", () => {
+  const [leader, node] = start();
+  const [firsts, seconds] = [watchKeys(node, MANY), watchKeys(node, MANY)];
+  story.pass(1_000);
+  story.cluster.storeFaults.lateMs = (_, what) => (what === "read on" ? 500 : 0);
+  for (const i of range(MANY)) void leader.core.log.put(keyOf(i), "v");
+  story.pass(200);
+  for (const watcher of firsts) watcher.end();
+  story.pass(3_000);
+  expect(seconds.map(({ values }) => values.join())).toEqual(Array(MANY).fill("v"));
+});
+
+test("watchers start and poll while lookups wait for an abandoned commit", () => {
+  let hasAbandoned = false;
+  const store = changedStore({
+    log: (real) => ({
+      lookUp: (lookup, options) =>
+        hasAbandoned && !options?.ignoresAbandonedCommits
+          ? new Promise(() => {})
+          : real.lookUp(lookup, options),
+    }),
+  });
+  const [, node] = start({ store });
+  const cursor = writeUnreported(range(MANY).map(keyOf), "seen");
+  hasAbandoned = true;
+  const [keys, prefixes] = [watchKeys(node, MANY, "seen"), watchPrefixes(node, 10, `${cursor}`)];
+  story.pass(1_000);
+  expect(prefixes.every(({ synced }) => synced)).toBe(true);
+  writeUnreported([keyOf(7)], "late");
+  passUntil("the watcher has it", 30_100, () => keys[7]?.seen.length === 1);
 });
 
 test("after an outage of a minute, only the watcher whose version was erased meanwhile expires", () => {

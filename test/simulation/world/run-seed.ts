@@ -30,7 +30,7 @@ import { isUnknown, KEYS, type PutRecord, Workload } from "./workload.ts";
 const LEASE_MS = 2_000;
 /** Longer than any call takes, and longer than the leader waits before it revokes a permit. */
 const CLOSING_MS = slowest(permitTiming(LEASE_MS).revokeAfterMs) + 1_000;
-/** Maximum time from the last fault until all nodes know one leader and each other. */
+/** Maximum time from the last fault until all nodes know one leader, its term and each other. */
 const RECOVERY_MS = 15_000;
 /** Maximum time from the last fault until a node leads: a pending call times out, and the last lease expires. */
 const LEADS_AGAIN_MS = slowest(leaseTiming(LEASE_MS).takeOverAgeMs + LEASE_MS / 2);
@@ -236,7 +236,7 @@ function slowest(ms: number): number {
   return ms / (1 - MAX_DRIFT);
 }
 
-/** Whether all nodes know one leader and each other. */
+/** Whether all nodes know one leader, its term and each other. */
 function isWhole(cluster: SimulatedCluster): boolean {
   const [leader, second] = cluster.leaders();
   if (leader === undefined || second !== undefined) return false;
@@ -248,6 +248,8 @@ function isWhole(cluster: SimulatedCluster): boolean {
     ({ core }) =>
       core.running &&
       core.leader === leader.address &&
+      // The same address may have a new term. A stream that a node opens under the previous one ends with it.
+      core.token === leader.core.token &&
       core.members().filter((member) => !member.suspect).length === cluster.nodes.length,
   );
 }

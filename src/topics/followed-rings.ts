@@ -13,8 +13,8 @@ export const FIRST_WAIT_MS = 250;
 export const UNREACHABLE_MS = 2_000;
 /** Milliseconds between further gaps, which limit how long a cache misses an invalidation. */
 export const GAP_INTERVAL_MS = 5_000;
-/** Maximum former members whose positions are kept, so one that returns after a partition repeats no entry. */
-const MAX_FORMER_CURSORS = 10_000;
+/** Maximum unlisted members whose positions are kept, so one that returns after a partition repeats no entry. */
+const MAX_UNLISTED_CURSORS = 10_000;
 
 /**
  * Follows the rings of all members, and passes their entries through `PublisherOrder` to the subscribers. Reports a gap
@@ -23,7 +23,7 @@ const MAX_FORMER_CURSORS = 10_000;
 export class FollowedRings {
   /** By the member's name. */
   readonly #followers = new Map<string, RingFollower>();
-  readonly #formerCursors = new RecentMap<string, RingCursor>(MAX_FORMER_CURSORS);
+  readonly #unlistedCursors = new RecentMap<string, RingCursor>(MAX_UNLISTED_CURSORS);
   /** The followers whose present outage is in the log. */
   readonly #reported = new WeakSet<RingFollower>();
   readonly #order: PublisherOrder;
@@ -73,7 +73,7 @@ export class FollowedRings {
     }
     for (const [name, member] of members) {
       if (!this.#followers.has(name))
-        this.#follow(member, this.#formerCursors.get(name) ?? "start");
+        this.#follow(member, this.#unlistedCursors.get(name) ?? "start");
     }
     this.#confirmIfOpen();
   }
@@ -105,7 +105,7 @@ export class FollowedRings {
     const { member, cursor, isDrained } = follower;
     follower.stop();
     this.#followers.delete(member.name);
-    if (cursor !== null) this.#formerCursors.set(member.name, cursor);
+    if (cursor !== null) this.#unlistedCursors.set(member.name, cursor);
     if (isDrained || this.context.gossip.leftWithoutPublishing(member)) return;
     this.subscribers.reportGap("member_lost");
   }

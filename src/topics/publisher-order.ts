@@ -82,8 +82,8 @@ export class PublisherOrder {
       (sum, { topic, data }) => sum + topic.length + queuedBytes(data),
       queuedBytes(),
     );
-    const place = hold.entries.findLastIndex((held) => held.entry.sequence <= sequence) + 1;
-    hold.entries.splice(place, 0, { entry, bytes, dueAt: this.clock.now() + HOLD_MS });
+    const index = hold.entries.findLastIndex((held) => held.entry.sequence <= sequence) + 1;
+    hold.entries.splice(index, 0, { entry, bytes, dueAt: this.clock.now() + HOLD_MS });
     this.#heldBytes += bytes;
     this.#release(publisher, hold, 0);
   }

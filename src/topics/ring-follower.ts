@@ -10,7 +10,7 @@ const RETRY_MS = { first: 25, max: 1_000 } as const;
 /** This node's clock may be 5 % slow, and the member's 5 % fast. */
 const MIN_CLOCK_RATIO = 0.9;
 
-/** "end": only new entries. "start": all entries that the ring ever had. */
+/** The entry at which a follower starts. "end": only new entries. "start": all entries that the ring ever had. */
 export type RingStart = "start" | "end" | RingCursor;
 
 /** "connecting": no stream is open, so entries may be missing. "drained": the follower has all entries of a stopped node. */

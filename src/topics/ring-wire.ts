@@ -21,7 +21,7 @@ export interface PublishedMessage {
   readonly data: Uint8Array;
 }
 
-/** The messages of one request, with their place in the publisher's order. See RingEntry in topics.proto. */
+/** The messages of one request, with their position in the publisher's order. See RingEntry in topics.proto. */
 export interface Publication {
   readonly messages: readonly PublishedMessage[];
   /** "": the request has no order beyond that of its ring. */

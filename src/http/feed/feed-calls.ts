@@ -31,7 +31,15 @@ export class FeedCalls {
     { feeds: directory, topics, logger }: Pick<ClientParts, "feeds" | "topics" | "logger">,
   ) {
     const shared = { limits: new ItemLimits(limits.maxStreams), pacer: new FeedPacer(clock) };
-    this.#parts = { ...shared, node, clock, directory, topics, logger };
+    this.#parts = {
+      ...shared,
+      allStreams: { unsentBytes: 0 },
+      node,
+      clock,
+      directory,
+      topics,
+      logger,
+    };
   }
 
   watchFeed({ add }: WatchFeedRequest, context: HandlerContext): AsyncIterable<FeedResponse> {
@@ -55,9 +63,9 @@ export class FeedCalls {
     { signal }: HandlerContext,
   ): AsyncIterable<MessageInitShape<typeof SubscribeResponseSchema>> {
     checkOpen(signal);
-    const { clock, topics } = this.#parts;
+    const { clock, topics, allStreams } = this.#parts;
     const queue = new ResponseQueue(clock);
-    const group = new TopicGroup(topic, { topics, queue, unsentBytes: 0 });
+    const group = new TopicGroup(topic, { topics, allStreams, queue, unsentBytes: 0 });
     group.add(1);
     group.start();
     const end = () => {

@@ -30,7 +30,7 @@ export class FeedNotices implements NoticeSource {
     this.#refused.getOrInsert(error, []).push(id);
   }
 
-  /** Throws `overloaded` if the client goes on adding items without reading their refusals. */
+  /** Throws `overloaded` if the client keeps adding items without reading their refusals. */
   checkRefusalsAreRead(): void {
     let unsent = 0;
     for (const ids of this.#refused.values()) unsent += ids.length;

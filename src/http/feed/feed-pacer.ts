@@ -3,7 +3,7 @@ import type { Clock } from "../../runtime/runtime.ts";
 
 /**
  * Watches and subscriptions that a node starts or ends in one turn of the event loop. With their first reads they take a few
- * milliseconds. A time would not limit them, since most of a start runs later, in microtasks.
+ * milliseconds. A time budget would not limit them, since most of a start runs later, in microtasks.
  */
 export const STEPS_PER_TURN = 64;
 /** Steps of one feed before the next feed's, so a client with one new item does not wait for one with 20,000. */

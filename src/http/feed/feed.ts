@@ -12,6 +12,7 @@ import type { ItemGroup } from "./item-group.ts";
 import type { ItemLimits } from "./item-limits.ts";
 import { ResponseQueue } from "./response-queue.ts";
 import { TopicGroup, type TopicStream } from "./topic-group.ts";
+import { WatchBudget } from "./watch-budget.ts";
 import { KeyGroup, PrefixGroup, WatchGroup, type WatchHost } from "./watch-groups.ts";
 
 /** Maximum items that one request adds, and that it removes. A change runs without a pause, in about a millisecond. */
@@ -29,6 +30,7 @@ const UNKNOWN_ITEM = new HedgerowError(
 export interface FeedParts {
   readonly node: Pick<HedgerowNode, "watch">;
   readonly topics: TopicStream["topics"];
+  readonly allStreams: TopicStream["allStreams"];
   readonly directory: FeedDirectory;
   readonly limits: ItemLimits;
   readonly pacer: FeedPacer;
@@ -59,7 +61,7 @@ export function checkChange({ add, remove }: Change): void {
 
 /**
  * One stream with many watches and subscriptions of a client. Each item belongs to an `ItemGroup`, which puts its responses
- * into the `ResponseQueue`. A change takes effect at once, but the `FeedPacer` starts and releases the groups.
+ * into the `ResponseQueue`. A change takes effect at once, but the `FeedPacer` starts, resumes and releases the groups.
  */
 export class Feed implements ListedFeed, PacedWork {
   readonly responses: ResponseQueue;
@@ -82,18 +84,19 @@ export class Feed implements ListedFeed, PacedWork {
     private readonly parts: FeedParts,
     { client, token, signal }: FeedCaller,
   ) {
-    const { node, topics, clock, directory } = parts;
+    const { node, topics, allStreams, clock, directory } = parts;
     this.token = token;
     this.#client = client;
     this.#id = directory.add(this);
     this.#notices = new FeedNotices(this.#id);
     const queue = new ResponseQueue(clock, this.#notices);
     this.responses = queue;
-    this.#topicStream = { topics, queue, unsentBytes: 0 };
+    this.#topicStream = { topics, allStreams, queue, unsentBytes: 0 };
     this.#watchHost = {
       node,
       clock,
       queue,
+      budget: new WatchBudget(clock, () => parts.pacer.run(this)),
       beganAt: clock.now(),
       onSamePosition: (from, into) => {
         this.#moveItems(from, into);
@@ -137,6 +140,7 @@ export class Feed implements ListedFeed, PacedWork {
       steps++;
       this.#start(group);
     }
+    while (steps < maxSteps && this.#resumeNext()) steps++;
     return steps;
   }
 
@@ -161,7 +165,7 @@ export class Feed implements ListedFeed, PacedWork {
 
   #watch(id: number, request: WatchRequest, added: Map<string, ItemGroup>): void {
     const host = this.#watchHost;
-    const group = added.getOrInsertComputed(textOf(request), () =>
+    const group = added.getOrInsertComputed(requestKeyOf(request), () =>
       request.case === "log"
         ? new KeyGroup(host, request.value)
         : new PrefixGroup(host, request.value),
@@ -192,6 +196,18 @@ export class Feed implements ListedFeed, PacedWork {
       this.#fail(group, error);
     }
     this.#toStart.delete(group); // not earlier: a group that fails to start needs no release
+  }
+
+  /** Returns false if no paused group may resume. */
+  #resumeNext(): boolean {
+    const group = this.#watchHost.budget.takeResumable();
+    if (group === null) return false;
+    try {
+      group.resume();
+    } catch (error) {
+      this.#fail(group, error);
+    }
+    return true;
   }
 
   #remove(id: number): void {
@@ -271,7 +287,7 @@ export class Feed implements ListedFeed, PacedWork {
 }
 
 /** A text that is the same only for requests with the same responses. */
-function textOf(request: WatchRequest): string {
+function requestKeyOf(request: WatchRequest): string {
   const { case: kind, value } = request;
   return JSON.stringify(
     kind === "log"

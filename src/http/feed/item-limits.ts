@@ -6,7 +6,7 @@ import { DEFAULT_LIMITS } from "../../node/config.ts";
  * it still does both. By default a client gets 65,536 items, over three times the 20,000 browsers of a large service.
  */
 export const ITEMS_PER_STREAM = 16;
-/** Clients at their limit that fill a node. So one client cannot keep out the others. */
+/** Clients at their limit that fill a node. The limit of watched names may be reached earlier. */
 export const FULL_CLIENTS_PER_NODE = 4;
 
 const SETTING = "maxStreams (--max-streams)";

@@ -31,7 +31,7 @@ const HEARTBEAT: Step = { done: false, value: {} };
  */
 export class ResponseQueue implements AsyncIterableIterator<FeedResponse, undefined, undefined> {
   readonly #sources = new Set<ResponseSource>();
-  /** Stays at the first source. A new iterator would skip the place of each taken source again. */
+  /** Stays at the first source. A new iterator would skip the entry of each taken source again. */
   #order: Iterator<ResponseSource> | null = null;
   #last: ResponseSource | null = null;
   #reader: PromiseWithResolvers<Step> | null = null;
@@ -68,7 +68,7 @@ export class ResponseQueue implements AsyncIterableIterator<FeedResponse, undefi
   delete(source: ResponseSource): void {
     if (!this.#sources.delete(source)) return;
     if (this.#last === source) this.#last = null;
-    this.#order = null; // an iterator that does not move keeps the set's former tables in memory
+    this.#order = null; // an iterator that does not move keeps the set's old tables in memory
   }
 
   /** Lets the reader take a response, after the microtasks that are due: those of watchers with an equal response. */

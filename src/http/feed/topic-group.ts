@@ -5,12 +5,18 @@ import type { FeedResponse, ResponseQueue } from "./response-queue.ts";
 
 /** Maximum bytes of topics' messages that wait in one stream. Twice a ring, which a member may deliver at once after a stall. */
 export const MAX_UNSENT_TOPIC_BYTES = 8 * 1024 * 1024;
+/** Bytes of topics' messages in all streams of a node, above which slow streams get gaps earlier. 32 full streams. */
+export const MAX_NODE_TOPIC_BYTES = 256 * 1024 * 1024;
+/** Waiting bytes up to which a stream is not slow. So frozen clients cause no gap for a client that keeps up. */
+export const SLOW_STREAM_BYTES = 256 * 1024;
 /** Bytes up to which deliveries share a response, as the protocol says. */
 const MAX_RESPONSE_BYTES = 1024 * 1024;
 
 /** The state that the subscriptions of one stream share. */
 export interface TopicStream {
   readonly topics: Pick<Topics, "subscribe" | "stats">;
+  /** The sum of `unsentBytes` for the node. */
+  readonly allStreams: { unsentBytes: number };
   readonly queue: ResponseQueue;
   /** Bytes of the messages that wait for the client. */
   unsentBytes: number;
@@ -85,7 +91,7 @@ export class TopicGroup implements ItemGroup {
 
   #takeMessages(): FeedResponse {
     const { gap, data, bytes } = this.#unsent.shift() as Unsent;
-    this.stream.unsentBytes -= bytes;
+    this.#count(-bytes);
     return { ids: [...this.ids], event: { case: "topic", value: { gap, data } } };
   }
 
@@ -95,15 +101,26 @@ export class TopicGroup implements ItemGroup {
     const { stream } = this;
     let bytes = 0;
     for (const message of data) bytes += queuedBytes(message);
-    if (bytes > 0 && stream.unsentBytes + bytes > MAX_UNSENT_TOPIC_BYTES) {
-      // The topic's older messages go too. That frees memory for other topics, and the client catches up sooner.
+    if (bytes > 0 && this.#exceedsLimit(bytes)) {
+      // The topic's older messages are dropped too. That frees memory for other topics, and the client catches up sooner.
       if (this.#unsent.at(-1)?.data.length !== 0) stream.topics.stats.gaps.slow_subscriber++;
       this.#dropUnsent();
       this.#append(true, [], 0);
     } else if (gap || bytes > 0) {
-      this.#append(gap, stream.queue.isAwaited ? data : data.map(withOwnMemory), bytes);
+      this.#append(gap, stream.queue.isAwaited ? data : data.map(copyIfSmallView), bytes);
     }
     if (this.#hasResponse) stream.queue.add(this);
+  }
+
+  #exceedsLimit(bytes: number): boolean {
+    const { unsentBytes, allStreams } = this.stream;
+    if (unsentBytes + bytes > MAX_UNSENT_TOPIC_BYTES) return true;
+    return unsentBytes > SLOW_STREAM_BYTES && allStreams.unsentBytes + bytes > MAX_NODE_TOPIC_BYTES;
+  }
+
+  #count(bytes: number): void {
+    this.stream.unsentBytes += bytes;
+    this.stream.allStreams.unsentBytes += bytes;
   }
 
   /** Adds to the last response if possible. A gap cannot follow messages within a response. */
@@ -118,16 +135,16 @@ export class TopicGroup implements ItemGroup {
     } else {
       this.#unsent.push({ gap, data: [...data], bytes });
     }
-    this.stream.unsentBytes += bytes;
+    this.#count(bytes);
   }
 
   #dropUnsent(): void {
-    for (const { bytes } of this.#unsent) this.stream.unsentBytes -= bytes;
+    for (const { bytes } of this.#unsent) this.#count(-bytes);
     this.#unsent = [];
   }
 }
 
 /** A message may be a small view of a large request, which would stay in memory without being counted. */
-function withOwnMemory(message: Uint8Array): Uint8Array {
+function copyIfSmallView(message: Uint8Array): Uint8Array {
   return message.buffer.byteLength > 2 * message.length ? new Uint8Array(message) : message;
 }

@@ -12,7 +12,12 @@ import { MAX_MEMBERS } from "../../../src/members/timing.ts";
 import { MAX_ATTACHMENT_STREAMS } from "../../../src/http/api/stream-gates.ts";
 import { EMPTY_FEED_MS, MAX_ADDED_ITEMS, MAX_REMOVED_ITEMS } from "../../../src/http/feed/feed.ts";
 import { FULL_CLIENTS_PER_NODE, ITEMS_PER_STREAM } from "../../../src/http/feed/item-limits.ts";
-import { MAX_UNSENT_TOPIC_BYTES } from "../../../src/http/feed/topic-group.ts";
+import {
+  MAX_NODE_TOPIC_BYTES,
+  MAX_UNSENT_TOPIC_BYTES,
+  SLOW_STREAM_BYTES,
+} from "../../../src/http/feed/topic-group.ts";
+import { MAX_UNSENT_WATCH_BYTES } from "../../../src/http/feed/watch-budget.ts";
 import { queuedBytes } from "../../../src/topics/subscribers.ts";
 import { SERVICE_BOUNDS } from "../../../src/messaging/service-bounds.ts";
 import { DEFAULT_LIMITS } from "../../../src/node/config.ts";
@@ -70,6 +75,8 @@ test.each<[what: string, numbers: number[]]>([
   ["items of all clients at a node", [FULL_CLIENTS_PER_NODE * clientItems, FULL_CLIENTS_PER_NODE]],
   ["items of one `ChangeFeed`", [MAX_ADDED_ITEMS, MAX_REMOVED_ITEMS]],
   ["messages of topics that wait in one stream", [MAX_UNSENT_TOPIC_BYTES, queuedBytes()]],
+  ["messages of topics in all streams", [MAX_NODE_TOPIC_BYTES, SLOW_STREAM_BYTES]],
+  ["versions that wait in one feed", [MAX_UNSENT_WATCH_BYTES]],
   ["time that a feed stays without items", [EMPTY_FEED_MS]],
   ["name of a topic", [limits.MAX_NAME_BYTES]],
   ["message of a topic", [limits.MAX_TOPIC_MESSAGE_BYTES]],

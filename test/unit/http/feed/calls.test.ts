@@ -3,16 +3,25 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
-import { type Client, ConnectError, type HandlerContext } from "@connectrpc/connect";
+import {
+  type Client,
+  ConnectError,
+  createContextValues,
+  type HandlerContext,
+} from "@connectrpc/connect";
+import type { WatchOptions } from "../../../../src/api/watches.ts";
 import {
   type HedgerowService,
   SubscribeRequestSchema,
+  WatchFeedRequestSchema,
+  WatchFeedResponseSchema,
 } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../../src/hedgerow.ts";
 import type { ClientTokens } from "../../../../src/http/access/access.ts";
 import { tokensOf } from "../../../../src/http/access/tokens.ts";
 import { type ClientApi, createClientApi } from "../../../../src/http/api/client-api.ts";
 import { FeedCalls } from "../../../../src/http/feed/feed-calls.ts";
+import type { FeedResponse } from "../../../../src/http/feed/response-queue.ts";
 import { DEFAULT_LIMITS } from "../../../../src/node/config.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
@@ -239,6 +248,58 @@ test.each(["Connect", "gRPC"] as const)(
     while (!(await feed.next()).endsWith(" after"));
   },
 );
+
+test("watches that a full feed has paused send each version once, and in order", async () => {
+  const ids = idsFrom(1, 12);
+  const large = "x".repeat(256 * 1024);
+  const written = new Map<number, string[]>();
+  const put = async (id: number, value: string, noAppend = false) => {
+    await first.put(`paused/${id}`, value, { noAppend });
+    written.getOrInsert(id, []).push(value.slice(0, 1));
+  };
+  for (const id of ids) await put(id, "a", id % 2 === 0);
+  let ended = 0;
+  const watch = (key: string, options: WatchOptions) => {
+    const versions = first.watch(key, options);
+    const end = versions.return?.bind(versions);
+    const countEnd = () => {
+      ended++;
+      return end?.();
+    };
+    return Object.assign(versions, { return: countEnd });
+  };
+  const calls = new FeedCalls({ watch: watch as never }, systemClock(), DEFAULT_LIMITS, first.core);
+  const stop = new AbortController();
+  atEnd(() => stop.abort());
+  const add = ids.map((id) => keyItem(id, `paused/${id}`, ""));
+  const context = {
+    signal: stop.signal,
+    requestHeader: new Headers(),
+    values: createContextValues(),
+  };
+  const responses = calls
+    .watchFeed(create(WatchFeedRequestSchema, { add }), context as HandlerContext)
+    [Symbol.asyncIterator]();
+  const received = new Map<number, string[]>();
+  const receive = async (count: number) => {
+    for (let left = count; left > 0;) {
+      const {
+        ids: [id = 0],
+        event,
+      } = create(WatchFeedResponseSchema, (await responses.next()).value as FeedResponse);
+      expect(event.case).not.toBe("failure");
+      if (event.case !== "log") continue;
+      received.getOrInsert(id, []).push(event.value.entry?.value.slice(0, 1) ?? "");
+      left--;
+    }
+  };
+  await receive(ids.length);
+  for (const id of ids) await put(id, `b${large}`);
+  await until("four watches are paused", () => ended === 4);
+  for (const id of ids) await put(id, "c");
+  await receive(2 * ids.length);
+  expect(received).toEqual(written);
+});
 
 test("another node forwards a change, but only with the feed's token, and only to a member", async () => {
   const { tokens } = changingTokens("own", "other");

@@ -113,6 +113,7 @@ export class FeedWorld {
   readonly logger = new RecordingLogger();
   /** The node's watches that have not ended. */
   readonly watches = new Set<FakeWatch>();
+  readonly allStreams = { unsentBytes: 0 };
   readonly stats = new TopicStats();
   readonly subscribers = new Subscribers(this.stats);
   readonly directory = new FeedDirectory({
@@ -139,6 +140,7 @@ export class FeedWorld {
       directory,
       node: { watch: watch as never },
       topics: { stats, subscribe: (topic, listener) => this.subscribers.add(topic, listener) },
+      allStreams: this.allStreams,
       limits: new ItemLimits(maxStreams),
       pacer: new FeedPacer(clock),
     };

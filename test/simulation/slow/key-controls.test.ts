@@ -43,7 +43,7 @@ describe("with a database", () => {
 
   test("that checks only keys with rows: a transfer ignores the rules", () =>
     expectFound(
-      [3],
+      [63],
       withCommits(({ rows, expected }) => ({
         expected: expected.filter(({ key }) => rows.some((row) => row.key === key)),
       })),
@@ -52,7 +52,7 @@ describe("with a database", () => {
 
   test("that checks no timestamp: a condition holds after a noAppend put", () =>
     expectFound(
-      [3],
+      [123],
       withCommits(({ expected }) => ({ expected: expected.map(({ key, id }) => ({ key, id })) })),
       /is written, though flag\/\d had changed/,
     ));
@@ -222,7 +222,7 @@ describe("with a database", () => {
         },
       }),
     });
-    expectFound([12], runWith({ store }), /is deleted while its lock is held/);
+    expectFound([72], runWith({ store }), /is deleted while its lock is held/);
   });
 
   test("that shows the leader no locks: ephemeral keys are deleted while their locks are held", () => {

@@ -20,7 +20,7 @@ describe("without fence and deadline checks", () => {
   const run = runWith({ protections: false });
   test("two lead at once", () => expectFound([2], run, /lead at once/));
   test("a leader continues after another node took the row", () =>
-    expectFound([2], run, /leads, though/));
+    expectFound([122], run, /leads, though/));
   test("two hold a lock", () => expectFound([7], run, /hold short at once/));
   test("Hedgerow nodes continue to lead when a contender of the Go system has the lock", () =>
     expectFound([8], run, /leads, though 10\.0\.1\./));
@@ -247,7 +247,7 @@ test("with slow clocks, and a database that ignores the token, writes with old t
     });
   const run = runWith({ store, clock });
   expectFound(
-    [1],
+    [181],
     run,
     /a write under token \d+ committed after take-over/,
     /wrote as a former leader/,

@@ -11,12 +11,13 @@ export const MESSAGE_HELP = `at most ${MAX_MESSAGE_BYTES / 2 ** 20} MiB, or the 
 
 /**
  * The bytes of an operand; `-`: read from stdin, since the kernel accepts no argument over 128 KiB. Throws
- * `too_large` if stdin has more than `maxBytes`, and `canceled` at Ctrl-C.
+ * `too_large` with `fix` if stdin has more than `maxBytes`, and `canceled` at Ctrl-C.
  */
 export async function operandBytes(
   { stdin, stop }: CliContext,
   operand: string,
   maxBytes: number,
+  fix = "shorten it",
 ): Promise<Uint8Array> {
   if (operand !== "-") return Buffer.from(operand);
   const chunks: Uint8Array[] = [];
@@ -24,7 +25,7 @@ export async function operandBytes(
   for await (const chunk of chunksUntil(stop, stdin())) {
     bytes += chunk.length;
     if (bytes > maxBytes) {
-      throw new HedgerowError("too_large", `stdin is over ${maxBytes} bytes: shorten it`);
+      throw new HedgerowError("too_large", `stdin is over ${maxBytes} bytes: ${fix}`);
     }
     chunks.push(chunk);
   }

@@ -30,7 +30,7 @@ test("subscribe prints a line for each message of publish, and ends with 0 at Ct
     cli(["publish", ...argv], { HEDGEROW_SERVER: node.httpUrl ?? "" }, stdin);
   expect(await publish(["room", "two\nlines"])).toEqual({ code: 0, stdout: "", stderr: "" });
   await publish(["hall", "elsewhere"]);
-  await publish(["room"]);
+  await publish(["room", ""]);
   const binary = await publish(["room", "-", "--json"], new Uint8Array([255]));
   expect(binary.stdout).toBe('{"topic":"room","bytes":1}\n');
   const stderr = "subscribed to room\n";
@@ -52,6 +52,25 @@ test("after its node stops, subscribe continues at the next server with a gap", 
   expect((await json.end(2)).stdout).toBe('{"gap":true}\n{"gap":false,"data":"after"}\n');
 });
 
+test("with --count, subscribe exits after that many messages, also within a response", async () => {
+  const node = await startServer();
+  const argv = ["subscribe", "rooms/*", "--count", "2", "--server", node.httpUrl ?? ""];
+  const { context, written } = cliKit(argv);
+  const ended = runProgram(context);
+  await until("the confirmation", () => written.stderr.includes("subscribed"));
+  await Promise.all(["1", "2", "3"].map((data) => node.publish("rooms/*", data)));
+  expect(await ended).toBe(0);
+  expect(written.stdout).toBe("1\n2\n");
+  expect(written.stderr).toStartWith("topics have no wildcards");
+});
+
+test("without DATA, publish is wrong usage", async () => {
+  const environment = { HEDGEROW_SERVER: (await startServer()).httpUrl ?? "" };
+  const { code, stderr } = await cli(["publish", "room"], environment, new Uint8Array([104]));
+  expect(code).toBe(2);
+  expect(stderr).toContain("DATA");
+});
+
 test("an empty topic, and too much on stdin, end with one line", async () => {
   const environment = { HEDGEROW_SERVER: (await startServer()).httpUrl ?? "" };
   const tooLarge = new Uint8Array(MAX_TOPIC_MESSAGE_BYTES + 1);
@@ -63,7 +82,7 @@ test("an empty topic, and too much on stdin, end with one line", async () => {
   expect(ran.map(({ stderr }) => stderr)).toEqual([
     "hedgerow subscribe: topic is empty: give one\n",
     "hedgerow publish: topic is empty: give one\n",
-    "hedgerow publish: stdin is over 262144 bytes: shorten it (too_large)\n",
+    "hedgerow publish: stdin is over 262144 bytes: store it, and publish its key (too_large)\n",
   ]);
   expect(ran.map(({ code }) => code)).toEqual([2, 2, 2]);
 });

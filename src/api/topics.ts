@@ -8,7 +8,8 @@ export interface TopicMessage {
 
 /**
  * The messages of one topic, from the confirmation of the subscription on. Up to 4 MiB wait for the loop, also before it
- * begins. A slower loop gets a gap. Leaving the loop closes the subscription.
+ * begins. A slower loop gets a gap. Leaving the loop closes the subscription. A loop that begins after the close throws
+ * `invalid_argument`, unless the signal has aborted. Two loops at once split the messages: subscribe once for each.
  */
 export interface Subscription extends AsyncIterable<TopicMessage>, AsyncDisposable {
   /**

@@ -1,3 +1,4 @@
+import { checkLoopStart } from "../api/checks/topics.ts";
 import type { Subscription, TopicMessage } from "../api/topics.ts";
 import { HedgerowError } from "../errors.ts";
 import { onAbort } from "../runtime/abort.ts";
@@ -25,6 +26,7 @@ type Result = IteratorResult<TopicMessage, undefined>;
 /** A subscription of the library. If its loop is too slow, a gap replaces all unread messages. */
 export class BufferedSubscription implements Subscription {
   readonly #confirmed = Promise.withResolvers<void>();
+  readonly #signal: AbortSignal | undefined;
   readonly #detachments: (() => void)[];
   /** Calls of `next` that wait. There are none while `#unread` has an element. */
   readonly #readers: ((result: Result | Promise<Result>) => void)[] = [];
@@ -37,6 +39,7 @@ export class BufferedSubscription implements Subscription {
     topic: string,
     { signal, shutdown }: SubscriptionEnds,
   ) {
+    this.#signal = signal;
     this.#detachments = [
       source.subscribe(topic, (delivery) => this.#receive(delivery)),
       onAbort(shutdown, () => this.#end("node-stopped")),
@@ -58,6 +61,7 @@ export class BufferedSubscription implements Subscription {
   }
 
   [Symbol.asyncIterator](): AsyncIterator<TopicMessage, undefined> {
+    checkLoopStart(this.#state === "closed", this.#signal);
     return {
       next: () => this.#next(),
       return: async () => {

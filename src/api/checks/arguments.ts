@@ -213,7 +213,14 @@ export function refuseWait(method: string, limits: Readonly<Record<string, unkno
 
 function checkKind(method: string, name: Name, given: unknown): void {
   const [fix, is] = KINDS[name];
-  if (!is(given)) throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+  if (is(given)) return;
+  const example = name === "data" && isJsonContainer(given) ? ", such as JSON.stringify(data)" : "";
+  throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}${example}`);
+}
+
+/** False for a buffer or a Map, whose content JSON.stringify would drop. */
+function isJsonContainer(given: unknown): boolean {
+  return Array.isArray(given) || Object.prototype.toString.call(given) === "[object Object]";
 }
 
 function isObjectArray(given: unknown): boolean {

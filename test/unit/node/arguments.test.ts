@@ -63,6 +63,10 @@ const CALLS: [(node: Untyped) => unknown, string][] = [
   ],
   [(n) => n.broadcastStream("x", { skipSelf: 1 }).next(), "broadcast: skipSelf is a number"],
   [(n) => n.publish("t"), "publish: data is undefined: give a string or a Uint8Array"],
+  [
+    (n) => n.publish("t", { a: 1 }),
+    "publish: data is an object: give a string or a Uint8Array, such as JSON.stringify(data)",
+  ],
   [(n) => n.subscribe(7), "subscribe: topic is a number: give a string"],
   [(n) => n.subscribe("t", { fromId: "" }), 'subscribe: no option "fromId": there are timeoutMs'],
   [(n) => n.lock(5), "lock: name is a number: give a string"],

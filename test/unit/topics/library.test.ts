@@ -27,7 +27,7 @@ test("messages wait for the loop in the order of their calls, and leaving the lo
   await Promise.all(texts.map((text) => node.publish("room", text)));
   expect(await node.metrics()).toContain("\nhedgerow_topic_subscriptions 1\n");
   expect(await readUntil(messages, "99")).toEqual(texts);
-  expect(await Array.fromAsync(messages)).toEqual([]);
+  await expectCode(readUntil(messages, "99"), "invalid_argument");
   const metrics = (await node.metrics()).split("\n");
   expect(metrics).toContain("hedgerow_topic_subscriptions 0");
   expect(metrics).toContain("hedgerow_topic_published_total 100");
@@ -90,10 +90,12 @@ test("a signal ends the wait with canceled, and the loop without an error", asyn
   const refused = node.subscribe("room", { signal: waiting.signal });
   waiting.abort();
   await expectCode(refused, "canceled");
+  const late = await node.subscribe("room", { signal: looping.signal });
   const read = Array.fromAsync(await node.subscribe("room", { signal: looping.signal }));
   await expectCode(node.publish("room", "never", { signal: waiting.signal }), "canceled");
   looping.abort();
   expect(await read).toEqual([]);
+  expect(await Array.fromAsync(late)).toEqual([]);
   expect(node.core.topics.stats).toMatchObject({ subscriptions: 0, published: 0 });
 });
 
@@ -101,9 +103,10 @@ test("close drops the unread messages, and a stop fails the loop after them", as
   const node = await startAlone();
   const [closed, open] = [await node.subscribe("room"), await node.subscribe("room")];
   await node.publish("room", "unread");
+  const begun = closed[Symbol.asyncIterator]();
   await closed.close();
   await node.stop();
-  expect(await Array.fromAsync(closed)).toEqual([]);
+  expect((await begun.next()).done).toBe(true);
   const reader = open[Symbol.asyncIterator]();
   expect(textOf((await reader.next()).value.data)).toBe("unread");
   await expectCode(reader.next(), "stopped");
@@ -117,13 +120,14 @@ const largest = message(MAX_TOPIC_MESSAGE_BYTES);
 test.each([
   ["topic is empty", { messages: [message(1), message(1, "")] }],
   ["topic is 1025 bytes", { messages: [message(1, "t".repeat(1_025))] }],
+  ["store it, and publish its key", { messages: [message(MAX_TOPIC_MESSAGE_BYTES + 1)] }],
   ["the request has 1001 messages", { messages: Array(1_001).fill(message(0)) }],
   ["the request has 1048592 bytes", { messages: Array(4).fill(largest) }],
   ["publisher is 65 bytes", { publisher: "p".repeat(65), sequence: 1n }],
   ["sequence is 0", { publisher: "p" }],
   ["sequence is 9007199254740992", { publisher: "p", sequence: 2n ** 53n }],
   ["sequence has no effect without publisher", { sequence: 1n }],
-])("a request is refused as a whole if %s", async (problem, fields) => {
+])("a request is refused as a whole with: %s", async (problem, fields) => {
   const { topics } = (await startAlone()).core;
   const request = { messages: [message(1)], publisher: "", sequence: 0n, ...fields };
   expect(() => topics.publish(request)).toThrow(problem);

@@ -1,3 +1,4 @@
+import { checkLoopStart } from "../../api/checks/topics.ts";
 import type { Subscription, TopicMessage } from "../../api/topics.ts";
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { SubscribeResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -12,14 +13,14 @@ export interface ClientTopicsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly calls: Calls;
-  /** Default timeout of a confirmation in milliseconds. */
+  /** Default timeout of a confirmation in milliseconds. A longer outage gets a warning. */
   readonly timeoutMs: number;
 }
 
 /** The library's subscriptions, as streams of the client API. The caller has checked all arguments. */
 export class ClientTopics {
   readonly #calls: Calls;
-  /** The refusals that were logged since a subscription was last confirmed. So many subscriptions share one warning. */
+  /** The refusals and the outage that were logged since a subscription was last confirmed. So many subscriptions share one warning. */
   readonly #logged = new Set<string>();
 
   constructor(private readonly options: ClientTopicsOptions) {
@@ -30,10 +31,18 @@ export class ClientTopics {
     const { signal, timeoutMs = this.options.timeoutMs } = options;
     const subscription = new ClientSubscription(signal, (closed) => {
       const call = { signal: closed, onHeader: () => this.#logged.clear() };
-      return subscribe(this.#calls, this.options.clock, { topic }, call, timeoutMs);
+      const onOutage = (error: HedgerowError, ms: number) => this.#logOutage(error, ms);
+      return subscribe(this.#calls, this.options.clock, { topic }, call, timeoutMs, onOutage);
     });
     await subscription.awaitConfirmation();
     return subscription;
+  }
+
+  #logOutage(error: HedgerowError, outageMs: number): void {
+    if (outageMs < this.options.timeoutMs || this.#logged.has("outage")) return;
+    this.#logged.add("outage");
+    const message = "subscriptions have no node, and miss messages: trying again";
+    this.options.logger.warn(message, errorFields(error));
   }
 
   #logRefusal(error: HedgerowError): void {
@@ -64,7 +73,7 @@ class ClientSubscription implements Subscription, AsyncIterator<TopicMessage, un
 
   /** `open` gets a signal that aborts when the subscription closes. */
   constructor(
-    signal: AbortSignal | undefined,
+    private readonly signal: AbortSignal | undefined,
     open: (closed: AbortSignal) => AsyncGenerator<SubscribeResponse, void, undefined>,
   ) {
     this.#responses = open(this.#closed.signal);
@@ -83,6 +92,7 @@ class ClientSubscription implements Subscription, AsyncIterator<TopicMessage, un
   }
 
   [Symbol.asyncIterator](): this {
+    checkLoopStart(this.#state === "closed", this.signal);
     return this;
   }
 

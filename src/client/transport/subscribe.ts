@@ -9,11 +9,13 @@ import {
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { resumedStream } from "./resumed-stream.ts";
+import { mayRepeat } from "./retry-rules.ts";
 
 /**
  * Yields the responses of a topic. The first confirms the subscription. If a stream breaks off, the next node continues
  * it, and its first response has a gap. Yields heartbeats only if the caller asks for them. `confirmationMs` is the
- * timeout of the first response.
+ * timeout of the first response. `onOutage` gets each later attempt that reaches no node, with the milliseconds since the
+ * stream broke off.
  */
 export async function* subscribe(
   calls: Calls,
@@ -21,14 +23,20 @@ export async function* subscribe(
   given: MessageInitShape<typeof SubscribeRequestSchema>,
   { timeoutMs = Infinity, ...options }: CallOptions,
   confirmationMs?: number,
+  onOutage?: (error: HedgerowError, outageMs: number) => void,
 ): AsyncGenerator<SubscribeResponse, void, undefined> {
   const { topic, heartbeats } = create(SubscribeRequestSchema, given);
   let state = "unconfirmed" as "unconfirmed" | "confirmed" | "interrupted";
+  let interruptedAt = 0;
   const request = () => {
-    if (state === "confirmed") state = "interrupted";
+    if (state === "confirmed") {
+      state = "interrupted";
+      interruptedAt = clock.now();
+    }
     return { topic, heartbeats: true };
   };
   const attemptError = (error: HedgerowError) => {
+    if (state === "interrupted" && isOutage(error)) onOutage?.(error, clock.now() - interruptedAt);
     if (!lacksTopics(error)) return error;
     const cause = olderReleaseError(error);
     // During a rolling update, another node may have topics.
@@ -53,6 +61,11 @@ export async function* subscribe(
     else if (previous === "unconfirmed" || heartbeats || response.gap || response.data.length > 0)
       yield response;
   }
+}
+
+/** `overloaded` is a refusal of a node that runs. */
+function isOutage(error: HedgerowError): boolean {
+  return error.code !== "overloaded" && mayRepeat(error, "read");
 }
 
 /** An older release takes each unknown method for a write, and forbids it to a read-only token. */

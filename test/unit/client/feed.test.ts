@@ -178,6 +178,8 @@ test.each(["close", "its signal", "a break"])(
     else await iterator.return?.();
     expect(await Promise.all(waiting)).toMatchObject([{ done: true }, { done: true }]);
     expect(sent("WatchFeed")[0]?.signal?.aborted).toBe(true);
+    if (cause === "its signal") expect(await Array.fromAsync(messages)).toEqual([]);
+    else await expectCode(nextText(messages), "invalid_argument");
   },
 );
 

@@ -172,21 +172,15 @@ def test_within_its_block_a_canceled_read_keeps_the_stream_and_causes_no_gap(
     assert [request.method for request in proxy.requests] == [method, "Publish", "Publish"]
 
 
-def test_without_a_block_a_canceled_read_of_a_subscription_causes_a_gap(node: Node) -> None:
+def test_without_a_block_a_canceled_read_of_a_subscription_loses_nothing(node: Node) -> None:
     async def main() -> None:
         async with connect_async(node.url) as cluster:
-            messages = cluster.subscribe("no-block")
-            first = asyncio.ensure_future(anext(messages))
-            while not first.done():
-                await cluster.publish("no-block", "x")
-            read = first
-            while read.done():
-                assert not read.result().gap
-                read = asyncio.ensure_future(anext(messages))
-                await asyncio.sleep(0)
+            messages = await cluster.subscribe("no-block")
+            read = asyncio.ensure_future(anext(messages))
+            await asyncio.sleep(0)
             await cancel(read)
-            while not (await anext(messages)).gap:
-                pass
+            await cluster.publish("no-block", "x")
+            assert (await anext(messages)).data == b"x"
 
     asyncio.run(main())
 

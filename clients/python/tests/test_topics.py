@@ -47,6 +47,36 @@ def test_an_until_that_is_set_before_the_confirmation_fails_the_call(cluster: Cl
         cluster.subscribe("until", until=stop)
 
 
+def test_an_async_subscription_refuses_a_read_before_its_confirmation_and_a_loop_after_its_close(node: Node) -> None:
+    async def main() -> None:
+        async with connect_async(node.url) as cluster:
+            messages = cluster.subscribe("awaited")
+            with pytest.raises(RuntimeError, match="`async with` or `await`"):
+                await anext(messages)
+            assert await messages is messages
+            await cluster.publish("awaited", "hi")
+            async for message in messages:
+                assert message.data == b"hi"
+                await messages.close()
+            with pytest.raises(RuntimeError, match="subscribe again"):
+                aiter(messages)
+            with pytest.raises(RuntimeError, match="subscribe again"):
+                await messages.__aenter__()
+
+    asyncio.run(main())
+
+
+def test_a_closed_subscription_refuses_a_loop_or_block_unless_its_until_is_set(cluster: Cluster) -> None:
+    stop = threading.Event()
+    with cluster.subscribe("closed", until=stop) as messages:
+        pass
+    for begin in (messages.__iter__, messages.__enter__):
+        with pytest.raises(RuntimeError, match="subscribe again"):
+            begin()
+    stop.set()
+    assert list(messages) == []
+
+
 def test_a_canceled_publish_is_not_sent_from_the_queue_and_aborts_no_request(node: Node) -> None:
     async def main() -> None:
         async with connect_async(proxy.url) as cluster:

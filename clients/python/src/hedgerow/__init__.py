@@ -62,6 +62,7 @@ from ._types import (
 
 if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
+    from ._async_subscription import AsyncSubscription
     from ._async_watch import AsyncWatch
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
@@ -75,6 +76,7 @@ else:
     _MODULES = {
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
+        "AsyncSubscription": "._async_subscription",
         "AsyncWatch": "._async_watch",
         "AttachedCluster": "._attach.cluster",
         "Background": "._tasks",
@@ -110,6 +112,7 @@ __all__ = [
     "AlreadyHeldError",
     "AsyncAttachedCluster",
     "AsyncCluster",
+    "AsyncSubscription",
     "AsyncWatch",
     "AttachedCluster",
     "Background",

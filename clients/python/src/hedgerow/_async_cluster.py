@@ -17,6 +17,7 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
+from ._async_subscription import AsyncSubscription
 from ._async_watch import AsyncWatch
 from ._broadcast import collect_replies
 from ._callbacks import with_blocking_warning
@@ -54,7 +55,6 @@ from ._types import (
     Run,
     RunInfo,
     ScheduleInfo,
-    TopicMessage,
     Updated,
     Value,
     Written,
@@ -542,10 +542,10 @@ class AsyncCluster:
         check_type(str, topic=topic)
         await self._publisher.get().publish(topic, bytes_of(data), self._calls.timeout_of(timeout))
 
-    def subscribe(self, topic: str, *, until: asyncio.Event | None = None) -> AsyncWatch[TopicMessage]:
-        """Yields each later message of a topic, or a gap after it. `async with` waits for a node's confirmation.
+    def subscribe(self, topic: str, *, until: asyncio.Event | None = None) -> AsyncSubscription:
+        """Yields each later message of a topic, or a gap after it. `async with` or `await` waits for a node.
 
-        The errors are those of `Cluster.subscribe`.
+        The errors are those of `Cluster.subscribe`. A read before the confirmation raises RuntimeError.
 
         Example:
             async with cluster.subscribe("rooms/7") as messages:
@@ -554,7 +554,7 @@ class AsyncCluster:
         """
         check_type(str, topic=topic)
         topic_size_of(topic)
-        return AsyncWatch(lambda streams: Subscription(streams, topic), self._streams, until)
+        return AsyncSubscription(lambda streams: Subscription(streams, topic), self._streams, until)
 
     async def list_members(self, *, timeout: Seconds | None = None) -> builtins.list[Member]:
         """Returns the members that the called node knows, sorted by address.

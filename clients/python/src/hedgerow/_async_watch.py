@@ -26,7 +26,7 @@ class AsyncWatch(Generic[Item]):
     """An iterator that starts at `async with`, or else at its first item. It ends with `close` or its `until`.
 
     Within `async with` a canceled read, as by `wait_for`, changes nothing. Without it, the node stops sending
-    until the next read: a watch then continues at its position, and a subscription after a gap.
+    until the next read, and the watch then continues at its position.
     """
 
     def __init__(
@@ -103,8 +103,11 @@ class AsyncWatch(Generic[Item]):
 
     def _is_stopped(self) -> bool:
         """Whether the program has ended the iteration."""
+        return self._is_closed or self._was_until_set()
+
+    def _was_until_set(self) -> bool:
         has_noticed_until = self._reader is not None and self._reader.has_noticed_until
-        return self._is_closed or has_noticed_until or (self._until is not None and self._until.is_set())
+        return has_noticed_until or (self._until is not None and self._until.is_set())
 
     def _has_ended(self, stream: ResumedStream[Any, Item]) -> bool:
         """Raises if the client is closed."""

@@ -120,12 +120,13 @@ class Watch(Generic[Item]):
         self._watch = loop.run(watch.__aenter__())
 
     def __enter__(self) -> Self:
-        return self
+        return self.__iter__()
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
     def __iter__(self) -> Self:
+        aiter(self._watch)  # raises for a closed subscription
         return self
 
     def __next__(self) -> Item:
@@ -623,7 +624,8 @@ class Cluster:
 
         Load your state after the call, and again at each gap. A gap follows an outage, and 4 MiB of unread messages.
         Until the confirmation it fails like a read, with `not_supported` at a node before 0.6.0, and with `canceled`
-        if `until` is set. Afterwards it outlasts any outage.
+        if `until` is set. Afterwards it outlasts any outage. A loop or block that begins after the close raises
+        RuntimeError. Two loops at once split the messages.
 
         Example:
             with cluster.subscribe("rooms/7") as messages:

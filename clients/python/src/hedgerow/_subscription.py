@@ -27,6 +27,7 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
         self.is_confirmed = False
         self._is_resuming = False
         """Whether the next response is a further confirmation."""
+        self._interrupted_at = 0.0
         self._messages: Iterator[TopicMessage] = iter(())
         """The rest of the last response."""
 
@@ -43,6 +44,8 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
         return True
 
     def _begin_stream(self) -> pb.SubscribeRequest:
+        if not self._is_resuming:
+            self._interrupted_at = now()
         self._is_resuming = self.is_confirmed
         return pb.SubscribeRequest(topic=self._topic, heartbeats=True)
 
@@ -63,6 +66,7 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
     def _note_response(self) -> None:
         self.is_confirmed = True
         self.streams.end_warning("not_supported")
+        self.streams.end_warning("outage")
         super()._note_response()
 
     def _note_heartbeat(self) -> None:
@@ -79,7 +83,13 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
                 raise unsupported from None
             return is_transient(error) and has_time_for_retry(pause, self._give_up_at or math.inf)
         if unsupported is None:
+            self._log_outage(error)
             return super()._may_retry(error, connection, pause)
         self.streams.warn_once("not_supported", "subscriptions wait for a node with topics: %s", unsupported)
         self.streams.calls.fail_over(connection)
         return True
+
+    def _log_outage(self, error: HedgerowError) -> None:
+        is_outage = self._is_resuming and is_transient(error) and error.code != "overloaded"
+        if is_outage and now() - self._interrupted_at >= self.streams.calls.timeout:
+            self.streams.warn_once("outage", "subscriptions have no node, and miss messages: trying again: %s", error)

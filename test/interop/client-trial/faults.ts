@@ -13,6 +13,8 @@ const OUTAGE_MS = 5_000;
 const REPLY_DELAY_MS = 400;
 /** The first bytes of a request for the drivers' lock: its name, and its lease of 4,000 ms. */
 const LOCK_REQUEST = "\n\x05trial\x10\xa0\x1f";
+/** A waiter's calls last 8 s. A lease that is cut this long after one begins ends early in the next. */
+const CUT_AFTER_MS = 5_500;
 /** Several leases. The request of a waiter that has no grant by then has timed out. */
 const GRANT_MS = 20_000;
 
@@ -46,15 +48,18 @@ export const lateGrant: Fault = async (trial) => {
   await conclusively(async () => {
     const holder = await trial.holder();
     const [waiter, formerToken] = [trial.rivalOf(holder), holder.token];
-    // The waiter gets no grant before its replies are held back.
-    waiter.reconnect();
-    waiter.dropRequests();
-    await trial.cutOff(holder);
+    const nextRequest = () =>
+      Promise.race(waiter.proxies.map((proxy) => proxy.nextRequest(LOCK_REQUEST)));
+    // Only a new call has a timeout that outlasts the grant's lease. A repeated one has less than half of that.
+    let hasRequested = false;
+    void nextRequest().then(() => (hasRequested = true));
+    await trial.until("the waiter begins a call", () => hasRequested);
+    await Bun.sleep(CUT_AFTER_MS);
     let releases: (() => void)[] = [];
-    void Promise.race(waiter.proxies.map((proxy) => proxy.nextRequest(LOCK_REQUEST))).then(() => {
+    void nextRequest().then(() => {
       releases = waiter.proxies.map((proxy) => proxy.holdBack());
     });
-    waiter.reconnect(); // the timeout of its next request outlasts the grant's lease
+    await trial.cutOff(holder);
     await trial.until("the waiter requests the lock", () => releases.length > 0);
     const granted = await trial.tokenAfter(formerToken, GRANT_MS);
     holder.reconnect();

@@ -15,7 +15,7 @@ export function streamGates(maxStreams: number) {
     watchMembers: watches,
     watchLog: watches,
     watchPrefix: watches,
-    watchFeed: watches,
+    watchFeed: gate("feeds"), // the single streams of a fallback must not keep a client from its feed
     subscribe: gate("subscriptions"),
     streamToLeader: messages,
     streamBroadcast: messages,

@@ -362,17 +362,20 @@ test.each(["Connect", "gRPC"] as const)(
   },
 );
 
-test("a feed counts as one stream of watches, and its items have a limit of their own", async () => {
+test("feeds and their items have limits of their own, which single streams do not use up", async () => {
   const client = (await listen(first, { maxStreams: 1 })).client("Connect");
   const refusals = await metric(first, "hedgerow_feed_refusals_total");
+  const watch = () => client.watchPrefix({ prefix: "quiet" })[Symbol.asyncIterator]().next();
+  await watch();
+  expect(await errorOf(watch())).toMatch(/^overloaded: 1 streams .* for watches/);
   const feed = await openFeed(
     client,
     idsFrom(1, 17).map((id) => keyItem(id, "quiet")),
   );
   expect(await feed.take(2)).toEqual([`${idsFrom(1, 16).join()} opened`, "17 failure overloaded"]);
   expect(await metric(first, "hedgerow_feed_refusals_total")).toBe(refusals + 1);
-  const watch = client.watchLog({ key: "quiet" })[Symbol.asyncIterator]();
-  expect(await errorOf(watch.next())).toMatch(/^overloaded: 1 streams .* for watches/);
+  const second = client.watchFeed({})[Symbol.asyncIterator]();
+  expect(await errorOf(second.next())).toMatch(/^overloaded: 1 streams .* for feeds/);
 });
 
 test.each([true, false])(

@@ -89,13 +89,15 @@ func (a *addressFeeds) fail(f *feed, end feedEnd, failure *Error) {
 	if end == feedChangeFailed {
 		a.failedChanges++
 	}
-	isRefused := (end != feedBroken && failure.refusesSharing()) || a.failedChanges >= maxFailedChanges
+	// The feed's token may have been replaced, also at a proxy. The next feed has the current one.
+	hasOldToken := end == feedChangeFailed && failure.Code == ErrUnauthenticated
+	isRefused := (end != feedBroken && !hasOldToken && failure.refusesSharing()) || a.failedChanges >= maxFailedChanges
 	fallsBack := isRefused || (end != feedBroken && failure.isWebPage())
 	logsFallback := fallsBack && !now.Before(a.refusedUntil)
 	if fallsBack {
 		a.refusedUntil, a.failedChanges = now.Add(refusalTime), 0
 	}
-	if isRefused {
+	if isRefused || hasOldToken {
 		f.endItems(errReopen)
 	} else {
 		a.leave(end, failure)

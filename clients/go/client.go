@@ -112,7 +112,7 @@ func Connect(config Config) (*Client, error) {
 		worker:     fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
 		readCalls:  make(callLimit, maxKeyCalls),
 		writeCalls: make(callLimit, maxKeyCalls),
-		watchReads: watchReads{limit: make(callLimit, maxBatchCalls)},
+		watchReads: watchReads{limit: make(callLimit, maxBatchCalls), lone: make(callLimit, maxLoneWatchReads)},
 		ephemeral:  ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
 	}
 	c.publisher = newPublisher(c)

@@ -42,6 +42,9 @@ type feed struct {
 	removed []uint32
 	// Time at which quiet items last got a heartbeat.
 	heartbeatAt time.Time
+	// The feed's mirrors share it, so a new one knows how late its first response is.
+	freshness    streamFreshness
+	lastOpenedID uint32
 	// The items whose consumers get the current event. Only the reading goroutine uses it.
 	woken []*feedItem
 }
@@ -65,7 +68,7 @@ func (f *feed) add(ctx context.Context, wire *pb.FeedItem, bytes int) *feedItem 
 	return item
 }
 
-// remove ends an item without a failure, and tells the node. It requires feedMu.
+// remove ends an item without a failure, and notifies the node. It requires feedMu.
 func (f *feed) remove(item *feedItem) {
 	if item.end != nil {
 		return
@@ -134,6 +137,9 @@ func (f *feed) run(pause time.Duration) {
 		f.owner.fail(f, feedNotOpened, asError(err))
 		return
 	}
+	f.client.feedMu.Lock()
+	f.freshness.sentAt = time.Now() // Elapsed counts from the feed's start
+	f.client.feedMu.Unlock()
 	f.client.background.join()
 	go func() {
 		defer f.client.background.leave()
@@ -164,7 +170,18 @@ func (f *feed) sendChanges(id string) {
 		}
 		f.client.feedMu.Lock()
 		f.owner.failedChanges = 0
+		f.markAdded(add)
 		f.client.feedMu.Unlock()
+	}
+}
+
+// markAdded starts to measure the backlog, except behind many items that the node has yet to start. It requires feedMu.
+func (f *feed) markAdded(add []*pb.FeedItem) {
+	now := time.Now()
+	for _, request := range add {
+		if item := f.items[request.Id]; item != nil && item.id-f.lastOpenedID <= maxFeedAdds {
+			item.addedAt = now
+		}
 	}
 }
 
@@ -178,7 +195,13 @@ func (f *feed) dispatch(response *pb.WatchFeedResponse) {
 		f.passHeartbeat(now, now)
 	case *pb.WatchFeedResponse_Opened:
 		for item := range f.itemsOf(ids) {
-			item.openedAt = now
+			item.openedAt, f.freshness.backlog = now, 0
+			if !item.addedAt.IsZero() {
+				f.freshness.backlog = now.Sub(item.addedAt)
+			}
+		}
+		for _, id := range ids {
+			f.lastOpenedID = max(f.lastOpenedID, id)
 		}
 	case *pb.WatchFeedResponse_Failure:
 		failure := f.itemError(event.Failure)

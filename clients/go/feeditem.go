@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	pb "hedgerow/hedgerowv1"
 )
 
@@ -37,6 +39,8 @@ type feedItem struct {
 	// An *Error or errReopen, which follows the unread responses. nil while the item is in its feed.
 	end error
 
+	// Time of the response to its ChangeFeed. Zero if the delay of its `opened` does not measure the feed's backlog.
+	addedAt time.Time
 	// Zero until the node has opened the item.
 	openedAt     time.Time
 	hasHeartbeat bool
@@ -89,6 +93,12 @@ func (i *feedItem) hadHeartbeat() bool {
 	i.feed.client.feedMu.Lock()
 	defer i.feed.client.feedMu.Unlock()
 	return i.hasHeartbeat
+}
+
+func (i *feedItem) freshUntil(elapsed *durationpb.Duration) time.Time {
+	i.feed.client.feedMu.Lock()
+	defer i.feed.client.feedMu.Unlock()
+	return i.feed.freshness.freshUntil(elapsed)
 }
 
 func (i *feedItem) close() {

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"crypto/rand"
+	"errors"
 	"sync"
 	"time"
 
@@ -62,9 +63,11 @@ type publishCall struct {
 
 	// publisher.mu guards the fields below.
 	state publishState
-	// The call's place in the queue, and then the callers of its request.
-	place   *list.Element
+	// The call's element of the queue, and then the callers of its request.
+	element *list.Element
 	callers *sync.WaitGroup
+	// Failure of the last attempt that has carried the message, without effect. nil before that.
+	lastFailure *Error
 }
 
 func (call *publishCall) bytes() int {
@@ -118,13 +121,13 @@ func (p *publisher) enqueue(call *publishCall) error {
 	if !p.isSending && !p.client.background.spawn(p.sendAll) {
 		return closedError()
 	}
-	p.isSending, p.queueBytes, call.place = true, p.queueBytes+call.bytes(), p.queue.PushBack(call)
+	p.isSending, p.queueBytes, call.element = true, p.queueBytes+call.bytes(), p.queue.PushBack(call)
 	return nil
 }
 
 // dequeue requires p.mu.
 func (p *publisher) dequeue(call *publishCall) {
-	p.queue.Remove(call.place)
+	p.queue.Remove(call.element)
 	p.queueBytes -= call.bytes()
 }
 
@@ -132,7 +135,7 @@ func (p *publisher) dequeue(call *publishCall) {
 // after an abort, subscribers would wait for that request's number, and get a gap.
 func (p *publisher) interrupt(call *publishCall) error {
 	p.mu.Lock()
-	state, lastProblem := call.state, p.lastProblem
+	state, lastFailure, lastProblem := call.state, call.lastFailure, p.lastProblem
 	if call.state = publishAbandoned; state == publishQueued {
 		p.dequeue(call)
 	} else {
@@ -148,6 +151,11 @@ func (p *publisher) interrupt(call *publishCall) error {
 		return contextError(call.ctx, "Publish", nil)
 	}
 	failure := queueTimeoutError(call.ctx, "Publish")
+	if lastFailure != nil {
+		own := *lastFailure
+		own.cause = errors.Join(own.cause, failure.cause) // it also matches the error of an ended context
+		return &own
+	}
 	if lastProblem != "" {
 		failure.Message += "; " + lastProblem
 	}
@@ -200,8 +208,8 @@ func (p *publisher) send(calls []*publishCall) ([]*publishCall, *Error) {
 			return nil, nil
 		}
 		endpoint := c.current.Load()
-		// All later calls wait for this attempt, so a late deadline does not prolong it.
-		retries.last = p.attempt(ctx, endpoint, min(retries.attemptTime(), c.timeout), calls)
+		// The calls' deadlines do not count: an early one would abort the request, and a late one would delay all later calls.
+		retries.last = p.attempt(ctx, endpoint, c.timeout, calls)
 		p.endAttempt(calls, retries.last)
 		if retries.last == nil {
 			return calls, nil
@@ -262,9 +270,10 @@ func (p *publisher) endAttempt(calls []*publishCall, failure *Error) {
 		p.sequence++
 		return
 	}
+	kept := *failure // the retrier may change its error
 	for _, call := range calls {
 		if call.state == publishInFlight {
-			call.state = publishTaken
+			call.state, call.lastFailure = publishTaken, &kept
 		}
 	}
 }

@@ -50,7 +50,7 @@ type ruleCall struct {
 	IfVersions                          map[string]string
 	Fence                               *ruleFence
 	NoAppend, Background, OnSend        bool
-	Callbacks, Sleeps                   bool
+	Callbacks, Sleeps, FromNow          bool
 	Failures, Bytes                     int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 }
@@ -245,6 +245,9 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		s.mirror.Store(mirror)
 		return nil, err
 	case "watch":
+		if c.FromNow {
+			return nil, consumeAll(ctx, client.Watch(ctx, c.Key), func(entry hedgerow.Entry) { take(entry.ID) })
+		}
 		return nil, consumeAll(ctx, client.WatchFrom(ctx, c.Key, ""), func(entry hedgerow.Entry) { take(entry.ID) })
 	case "watchPrefix":
 		return nil, consumeAll(ctx, client.WatchPrefix(ctx, c.Key, ""), func(batch hedgerow.Batch) { take(batch.Cursor) })

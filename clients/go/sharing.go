@@ -22,7 +22,6 @@ var errNotSent = errors.New("the call was not sent")
 type sharingAPI struct {
 	api
 	reads, watchReads, writes, claims *callQueue
-	loneWatchReads                    callLimit
 }
 
 func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
@@ -32,10 +31,9 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 	sendReads := batchMethod(e.api.BatchReads,
 		func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })
 	return &sharingAPI{
-		api:            e.api,
-		reads:          queue(sendReads),
-		watchReads:     &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter},
-		loneWatchReads: make(callLimit, maxLoneWatchReads),
+		api:        e.api,
+		reads:      queue(sendReads),
+		watchReads: &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter},
 		writes: queue(batchMethod(e.api.BatchWrites,
 			func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })),
 		claims: queue(batchMethod(e.api.BatchClaims,
@@ -44,9 +42,6 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 }
 
 func (s *sharingAPI) Get(ctx context.Context, r *pb.GetRequest) (*pb.GetResponse, error) {
-	if r.Limit > 0 { // only watches read a number of versions
-		return s.getForWatch(ctx, r)
-	}
 	if r.Limit != 0 || r.GetPageToken() != "" {
 		return s.api.Get(ctx, r)
 	}

@@ -3,8 +3,10 @@ package hedgerow
 import (
 	"context"
 	"errors"
+	"time"
 
 	"connectrpc.com/connect"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -19,6 +21,8 @@ type responseStream[Response any] interface {
 	next() (*Response, error)
 	// hadHeartbeat reports whether the node has sent a heartbeat that next has not returned.
 	hadHeartbeat() bool
+	// freshUntil returns the time at which the last response, with this Elapsed, is too old for a mirror.
+	freshUntil(elapsed *durationpb.Duration) time.Time
 	close()
 }
 
@@ -48,6 +52,7 @@ func (e *endpoint) subscribe(ctx context.Context, request *pb.SubscribeRequest) 
 
 // singleStream is a stream with a request of its own.
 type singleStream[Response any] struct {
+	streamFreshness
 	endpoint *endpoint
 	ctx      context.Context
 	cancel   context.CancelFunc

@@ -15,8 +15,8 @@ const (
 	unreadResponseOverhead = 256
 	unreadEntryOverhead    = 256
 	unreadMessageOverhead  = 64
-	// Memory of a response's place in the queue of one item. Thousands of items may share a small response.
-	unreadPlaceBytes = 16
+	// Memory of one item's reference to a response. Thousands of items may share a small response.
+	unreadItemOverhead = 16
 )
 
 // unreadResponse is a response of a feed that some consumers have not taken yet.
@@ -26,7 +26,7 @@ type unreadResponse struct {
 	number uint64
 	bytes  int
 	// Number of items that have it in their queues.
-	holders int
+	readers int
 }
 
 // unreadResponses counts the unread responses of a client's items. All methods require Client.feedMu.
@@ -48,10 +48,10 @@ func (u *unreadResponses) newResponse(response *pb.WatchFeedResponse) *unreadRes
 }
 
 func (u *unreadResponses) push(item *feedItem, unread *unreadResponse) {
-	if unread.holders++; unread.holders == 1 {
+	if unread.readers++; unread.readers == 1 {
 		u.bytes += unread.bytes
 	}
-	u.bytes += unreadPlaceBytes
+	u.bytes += unreadItemOverhead
 	item.unread, item.unreadBytes = append(item.unread, unread), item.unreadBytes+unread.bytes
 	if len(item.unread) == 1 {
 		heap.Push(&u.items, item)
@@ -84,8 +84,8 @@ func (u *unreadResponses) drop(item *feedItem) {
 }
 
 func (u *unreadResponses) release(unread *unreadResponse) {
-	u.bytes -= unreadPlaceBytes
-	if unread.holders--; unread.holders == 0 {
+	u.bytes -= unreadItemOverhead
+	if unread.readers--; unread.readers == 0 {
 		u.bytes -= unread.bytes
 	}
 }

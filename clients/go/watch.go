@@ -77,12 +77,11 @@ type prefixWatch struct {
 // followPrefix passes whole batches to receive, including heartbeats, with the time at which each is too old for a mirror.
 func (c *Client) followPrefix(ctx context.Context, w prefixWatch, receive func(Batch, time.Time) error) error {
 	var collected []Entry
-	var freshness streamFreshness
 	outages := 0
 	responses := resumedStream[pb.WatchPrefixResponse]{
 		client: c, what: "Watch", onOutage: w.onOutage, isEstablished: w.isEstablished,
 		open: func(ctx context.Context, e *endpoint) responseStream[pb.WatchPrefixResponse] {
-			collected, outages, freshness = nil, 0, streamFreshness{}
+			collected, outages = nil, 0
 			return e.watchPrefix(ctx, &pb.WatchPrefixRequest{Prefix: w.prefix, Cursor: w.cursor, Heartbeats: true, Timed: &w.timed})
 		},
 	}
@@ -102,7 +101,7 @@ func (c *Client) followPrefix(ctx context.Context, w prefixWatch, receive func(B
 			outages++
 			batch.Outage = newError(Code(outage.Code), nil, "%s", outage.Message)
 		}
-		if err := receive(batch, freshness.freshUntil(response.Elapsed)); err != nil || outages < 2 {
+		if err := receive(batch, responses.stream.freshUntil(response.Elapsed)); err != nil || outages < 2 {
 			return err
 		}
 		return newError(ErrUnavailable, nil, "%s", response.Outage.Message) // another node may reach the database

@@ -33,7 +33,7 @@ export type NodeStep =
   /** Requests that follow random pauses. */
   | { readonly inAnyOrder: readonly RequestStep[] }
   /** From now on, each request of this kind that no `request` step takes. The newest such step goes first. */
-  | (RequestPattern & { readonly whenever: Method } & Responding)
+  | (RequestPattern & { readonly whenever: Method; readonly delayMs?: number } & Responding)
   /** Several items of a feed share one response. */
   | ({ readonly respondTo: string | readonly string[] } & Responding);
 
@@ -169,12 +169,13 @@ export type Call = { readonly timeoutMs?: number } &
      * Loops until the call is canceled. A watch of the key starts at its oldest version, and yields each version's id.
      * A watch of the prefix `key` yields each batch's cursor. A subscription of the topic `key` yields "subscribed", and
      * then "gap", or the text of a message without trailing spaces. With `sleeps` the consumer sleeps after its first
-     * element, until `wake`.
+     * element, until `wake`. With `fromNow` a watch of a key starts after its newest version.
      */
     | {
         readonly call: "watch" | "watchPrefix" | "subscribe";
         readonly key: string;
         readonly sleeps?: true;
+        readonly fromNow?: true;
       }
     | { readonly call: "wake"; readonly key: string }
     /** Publishes `value` on the topic `key`. Spaces pad the message to `bytes`. */

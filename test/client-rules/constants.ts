@@ -384,6 +384,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "untimedFreshness",
     },
     {
+      what: "age of a feed's baseline above which the delay of `opened` counts as lag",
+      ms: 100_000,
+      why: "Clocks may drift by 1 %, so an older baseline may hide more than a second.",
+      typescript: "stream-freshness.ts MAX_BASELINE_AGE_MS",
+      python: "_freshness.py _MAX_BASELINE_AGE",
+      go: "maxBaselineAge",
+    },
+    {
       what: "first pause before a mirror's failed watch starts again",
       ms: 100,
       why: "Each start may cost the node a whole snapshot.",
@@ -495,7 +503,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       why: "Each item's queue has a reference to the response.",
       typescript: "unread-responses.ts READER_BYTES",
       python: "_unread_responses.py _ITEM_OVERHEAD",
-      go: "unreadPlaceBytes",
+      go: "unreadItemOverhead",
     },
   ],
   publishing: [

@@ -25,7 +25,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   cancel: [],
   inAnyOrder: [],
   request: ["to", "singly", "with", "afterMs", "as", "respond"],
-  whenever: ["to", "singly", "with", "respond"],
+  whenever: ["to", "singly", "with", "delayMs", "respond"],
   respondTo: ["respond"],
   returns: ["of", "afterMs"],
   fails: ["of", "saying", "afterMs"],
@@ -62,6 +62,8 @@ class Referee {
   readonly #feeds = new Feeds((number) => this.#isOver(number));
   /** Events that no step has taken yet. All are of the present moment. */
   readonly #events: ClientEvent[] = [];
+  /** The responses of `whenever` steps with a delay, earliest first. */
+  readonly #delayed: { dueMs: number; request: Request; response: Response }[] = [];
   readonly #history: string[] = [];
   #nowMs = 0;
 
@@ -177,7 +179,7 @@ class Referee {
       if (this.#events.length > 0) await this.#applyRule();
       else if (this.#nowMs >= since + GIVE_UP_MS)
         throw new Error(`the expected event did not occur within ${GIVE_UP_MS} simulated ms`);
-      else await this.#run({ do: "wait", ms: GIVE_UP_MS });
+      else await this.#wait(GIVE_UP_MS);
     }
     const range = typeof afterMs === "number" ? { min: afterMs, max: afterMs } : afterMs;
     if (range !== undefined && !isInRange(range, this.#nowMs - since))
@@ -191,8 +193,17 @@ class Referee {
     const end = this.#nowMs + ms;
     while (this.#nowMs < end - 0.01) {
       await this.#expectNothingElse();
-      await this.#run({ do: "wait", ms: end - this.#nowMs });
+      await this.#wait(end - this.#nowMs);
     }
+  }
+
+  /** Lets time pass until the next event or delayed response. */
+  async #wait(maxMs: number): Promise<void> {
+    const [next] = this.#delayed;
+    const ms = Math.min(maxMs, (next?.dueMs ?? Infinity) - this.#nowMs);
+    if (next === undefined || ms > 0.01) return await this.#run({ do: "wait", ms });
+    this.#delayed.shift();
+    if (!this.#isAborted(next.request)) await this.#respond([next.request], next.response);
   }
 
   async #expectNothingElse(): Promise<void> {
@@ -205,7 +216,11 @@ class Referee {
       const rule = this.#rules.find((each) => this.#isRequest(event, each.whenever, each));
       if (rule === undefined) continue;
       this.#events.splice(index, 1);
-      return this.#respond([event as Request], rule.respond);
+      const { delayMs, respond: response } = rule;
+      if (delayMs === undefined) return this.#respond([event as Request], response);
+      this.#delayed.push({ dueMs: this.#nowMs + delayMs, request: event as Request, response });
+      this.#delayed.sort((a, b) => a.dueMs - b.dueMs);
+      return;
     }
     throw new Error(`unexpected: ${this.#events.map((event) => this.#describe(event)).join("; ")}`);
   }

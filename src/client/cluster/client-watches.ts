@@ -23,9 +23,10 @@ import type { Runtime } from "../../runtime/runtime.ts";
 import { jumpDetector } from "../../runtime/web.ts";
 import type { HedgerowClient } from "../api.ts";
 import { withFix } from "../transport/connection.ts";
+import { StreamFreshness } from "../transport/stream-freshness.ts";
+import type { WatchCallOptions } from "../transport/watch-stream.ts";
 import { callOf } from "./client-keys.ts";
 import { batchFromWire, entryFromWire } from "./from-wire.ts";
-import { StreamFreshness } from "./stream-freshness.ts";
 
 /** Milliseconds before a watch begins again after `overloaded`. Only the end of another watch frees capacity, which is rare. */
 const BUSY_PAUSE_MS = 1_000;
@@ -83,9 +84,12 @@ export class ClientWatches {
     const { runtime, shutdown, reportingClient } = this.options;
     const { clock } = runtime;
     const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
-    const freshness = new StreamFreshness(clock);
+    let freshness = new StreamFreshness(clock);
     const hasJumped = jumpDetector(clock);
-    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
+    const call: WatchCallOptions = {
+      ...callOf({ signal }),
+      onStream: (stream) => (freshness = stream.freshness ?? new StreamFreshness(clock)),
+    };
     const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
     try {
       for await (const response of this.#responsesOf(open, signal, (each) => each)) {

@@ -191,12 +191,12 @@ export class AttemptSender {
     operation: Operation,
   ): Promise<RespondingStream | null> {
     const bytes = codecOf(method).request.serialize(request).length;
-    if (!feeds.carries(url, bytes)) return null;
     const { http, headers } = this.options;
-    // Read here, since a token's function may depend on the caller's context.
-    const authorization = await operation.race(this.options.authorization());
     const item = itemRequestOf(method, request);
     while (feeds.carries(url, bytes)) {
+      // Read here, since a token's function may depend on the caller's context. A reopened item needs the current token.
+      const authorization = await operation.race(this.options.authorization());
+      if (!feeds.carries(url, bytes)) break;
       const stream = feeds.add({ url, http, headers }, authorization, item, bytes, operation);
       const first = await stream.next();
       if (first !== "reopen") return { stream, first };

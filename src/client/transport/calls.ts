@@ -19,7 +19,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
 import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
-import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
+import { CallLimiter } from "../../concurrency/call-limiter.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { inCurrentContext } from "../../runtime/async-context.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -29,11 +29,11 @@ import type { CheckedClientOptions } from "../client-options.ts";
 import { AttemptSender, type ClientStreamOptions, type StreamInputOf } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
 import type { ClientFeeds } from "./feed/client-feeds.ts";
-import { withLimitedGets } from "./limited-gets.ts";
 import { LogTime } from "./log-time.ts";
 import { NodeAddresses } from "./node-addresses.ts";
 import { fillVersions } from "./older-releases.ts";
 import { needsPages, wholeHistory } from "./pages.ts";
+import { PositionReads } from "./position-reads.ts";
 import { Retrier } from "./retrier.ts";
 import {
   hasLastingEffect,
@@ -50,8 +50,6 @@ import { WatchOpener } from "./watch-opener.ts";
 const MAX_WRITE_ATTEMPT_MS = 15_000;
 /** Maximum number of last valid times for one write. A write gets a new one only if no attempt had an effect. */
 const MAX_VALID_TIMES = 3;
-/** Limits of the reads with which watches start. One batch at a time needs few connections, and delays no other read. */
-const WATCH_START_BOUNDS = { ...CALL_BOUNDS, running: 256 };
 
 /**
  * Methods with a limit on concurrent calls, since programs call them thousands of times at once. Lock and permit
@@ -87,9 +85,8 @@ export class Calls {
   readonly #shared: SharedCallParts;
   readonly #addresses: NodeAddresses;
   readonly #limiters: ReadonlyMap<DescMethodUnary, CallLimiter>;
-  readonly #watchStarts: CallLimiter;
-  /** Makes the reads of starting watches; null before the first. */
-  #watchReader: Calls | null = null;
+  /** null before the first watch of a key. */
+  #positionReads: PositionReads | null = null;
   readonly #sender: AttemptSender;
   readonly #retrier: Retrier;
 
@@ -113,7 +110,6 @@ export class Calls {
     this.#limiters = new Map(
       [...LIMITED].map((method) => [method, new CallLimiter(clock, signal)]),
     );
-    this.#watchStarts = new CallLimiter(clock, signal, WATCH_START_BOUNDS);
     const sender = new AttemptSender(options, clock, requests, feeds, shutdown);
     const retrier = new Retrier(options, runtime, addresses, sender);
     this.#sender = sender;
@@ -152,29 +148,28 @@ export class Calls {
     );
   }
 
-  /** Calls `read`, which finds the position of a watch, when it has its turn. Thousands of watches may start at once. */
-  async readForWatch<T>(options: CallOptions, read: (calls: Calls) => Promise<T>): Promise<T> {
+  get positionReads(): PositionReads {
     const { http, shareRequests } = this.options;
-    this.#watchReader ??= shareRequests
-      ? this.with({ http: withLimitedGets(http, this.runtime.clock) })
-      : this;
-    const reader = this.#watchReader;
-    using turn = this.#begin(HedgerowService.method.get.name, options, Infinity);
-    return await this.#watchStarts.run(turn, 0, () => read(reader), inCurrentContext);
+    this.#positionReads ??= new PositionReads({
+      clock: this.runtime.clock,
+      reader: this,
+      readerWith: shareRequests ? (wrap) => this.with({ http: wrap(http) }) : null,
+    });
+    return this.#positionReads;
   }
 
   /**
-   * Sends the request that `requestOf` creates for each attempt. That function may throw `NotSent`. An attempt has at most
-   * the client's timeout, since later messages wait for it. After an unknown outcome the next call starts with another node.
+   * Sends the request that `requestOf` creates for each attempt. That function may throw `NotSent`. No attempt is planned for
+   * after `retryUntil`. Each has the client's timeout: an earlier abort would cause a gap, and later messages wait for it.
+   * After an unknown outcome the next call starts with another node.
    */
-  async publish(requestOf: () => PublishRequest, timeoutMs: number): Promise<void> {
+  async publish(requestOf: () => PublishRequest, retryUntil: number): Promise<void> {
     const { publish } = HedgerowService.method;
-    using operation = this.#begin("publish", {}, timeoutMs);
-    const attempt = async (url: string, remainingMs: number) => {
+    using operation = this.#begin("publish", {}, Infinity);
+    const attempt = async (url: string) => {
       const request = requestOf();
-      const attemptMs = Math.min(remainingMs, this.options.timeoutMs);
       try {
-        await this.#attempt(url, publish, request, attemptMs, {}, operation);
+        await this.#attempt(url, publish, request, this.options.timeoutMs, {}, operation);
       } catch (thrown) {
         const error = failureOf(thrown);
         if (isOutcomeUnknownToClient(error)) this.#addresses.leave(url, error);
@@ -182,7 +177,7 @@ export class Calls {
       }
     };
     const rules = { idempotency: "at most once", retries: Infinity, hasEffect: true } as const;
-    await this.#retrier.run(operation, attempt, rules);
+    await this.#retrier.run(operation, attempt, { ...rules, retryUntil });
   }
 
   /** Calls `make` when the method's limiter admits it. All requests that it sends by `send` have one deadline. */

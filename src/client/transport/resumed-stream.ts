@@ -4,13 +4,13 @@ import type {
   MessageInitShape,
   MessageShape,
 } from "@bufbuild/protobuf";
-import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { mayRepeat } from "./retry-rules.ts";
 import type { OpenedWatch } from "./watch-opener.ts";
+import type { WatchCallOptions } from "./watch-stream.ts";
 
 /** Pause before the next stream, in milliseconds. A stream may respond at once, and break right after that. */
 const REOPEN_PAUSE_MS = 50;
@@ -42,7 +42,7 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
   calls: Calls,
   clock: Clock,
   watch: Resumable<I, O>,
-  options: CallOptions,
+  options: WatchCallOptions,
 ): AsyncGenerator<MessageShape<O>, void, undefined> {
   const { method, request, failureIn, deadline, firstResponseMs, attemptError } = watch;
   let { isEstablished = false } = watch;
@@ -61,6 +61,7 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
       opened = await calls.watches.open(method, request(), call, rules);
       const { stream } = opened;
       options.onHeader?.(stream.header);
+      options.onStream?.(stream);
       for (let response = opened.first; response !== "reopen"; response = await stream.next()) {
         if (response === "ended" && isEstablished && watch.endError) throw watch.endError();
         if (response === "ended") return;
@@ -73,7 +74,9 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
       url = opened.url;
     } catch (thrown) {
       url = undefined;
-      const error = opened ? calls.watches.failureOf(opened, thrown) : HedgerowError.from(thrown);
+      const error = opened
+        ? calls.watches.handleFailure(opened, thrown)
+        : HedgerowError.from(thrown);
       const isLikeRead = !isEstablished && firstResponseMs !== undefined;
       // A stream that ends without a response has used up its retries.
       if (opened !== null && mayRepeat(error, "read") && clock.now() < deadline)

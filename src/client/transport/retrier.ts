@@ -47,6 +47,8 @@ interface AttemptRules {
   readonly hasEffect?: boolean;
   /** Maximum milliseconds of an attempt, if the call can be retried at another address. Default: no limit. */
   readonly maxAttemptMs?: number;
+  /** Time by the client's clock before which a retry must begin. Unlike a deadline, it ends no attempt. Default: none. */
+  readonly retryUntil?: number;
   /** Address of the first attempt. Default: the current one. */
   readonly firstUrl?: string | undefined;
 }
@@ -94,7 +96,9 @@ export class Retrier {
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered) attempt = 0;
         const pauseMs = this.#pauseMs(attempt, error);
-        const isOver = !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
+        const isLate = clock.now() + pauseMs >= (rules.retryUntil ?? Infinity);
+        const isOver =
+          isLate || !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
         if (isOver || !mayRepeat(error, idempotency)) {
           // The node may hang, or is about to stop. So the next call starts with another node.
           if (error.code === "timeout" || error.code === "stopped")

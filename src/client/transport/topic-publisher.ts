@@ -19,7 +19,7 @@ import { NotSent } from "./sharing/shared-attempt.ts";
 
 /** Maximum bytes of the queued messages: 16 full requests. More would mean that the program outruns its node. */
 const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
-/** Bytes that a message counts beside its topic and data, also in a request. So that stays below nginx's limit of 1 MiB. */
+/** Bytes that a message counts beside its topic and data, also in a request. A full request then stays below nginx's limit of 1 MiB. */
 const QUEUED_OVERHEAD_BYTES = 64;
 
 export interface TopicPublisherOptions {
@@ -135,20 +135,18 @@ export class TopicPublisher {
     return calls;
   }
 
-  /** Goes on even if all its calls are canceled, since an abort would cause a gap. Never rejects. */
+  /** Goes on even if all its calls have ended, since an abort would cause a gap. Never rejects. */
   async #send(request: SharedPublish): Promise<void> {
     const calls = [...request.calls];
     const deadline = Math.max(...calls.map((call) => call.deadline));
-    const timeoutMs = deadline - this.options.runtime.clock.now();
     const sender = this.#senderWith(calls[0]?.token?.authorization);
     let failure: HedgerowError | null = null;
     try {
-      await sender.publish(() => this.#beginAttempt(request), timeoutMs);
+      await sender.publish(() => this.#beginAttempt(request), deadline);
     } catch (error) {
       failure = HedgerowError.from(error);
     }
     if (request.state === "in flight" && (failure === null || mayBeDone(failure))) this.#sequence++;
-    else if (failure?.code === "timeout") failure = unsentError(request, timeoutMs);
     for (const call of request.calls) this.#end(call, failure);
     this.#current = "collecting";
     const sendNext = () => {

@@ -30,13 +30,7 @@ export async function* watchLog(
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     return { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
   };
-  /** Includes an appended version, if the key has any. Only a read of one version can share a request. */
-  const readNewest = () =>
-    calls.readForWatch(callNow(), async (reader) => {
-      const read = async (limit: bigint) => (await reader.get({ key, limit }, callNow())).entries;
-      const newest = await read(1n);
-      return newest[0]?.id === NO_APPEND_ID ? await read(2n) : newest;
-    });
+  const readNewest = () => calls.positionReads.readNewest(key, callNow);
   const position = new WatchPosition(fromId ?? "");
   if (fromId === undefined) position.begin(await readNewest());
   const method = HedgerowService.method.watchLog;

@@ -89,12 +89,12 @@ export class WatchOpener {
       const firstUrl = rules.url;
       return await retrier.run(opening, attempt, { idempotency: "read", retries, firstUrl });
     } catch (thrown) {
-      throw this.failureOf({ url: lastUrl, operation: opening }, thrown);
+      throw this.handleFailure({ url: lastUrl, operation: opening }, thrown);
     }
   }
 
-  /** The error of a stream that has failed. Leaves its address, for the stream that continues it. */
-  failureOf(
+  /** Leaves the address of a failed stream, for the stream that continues it. Returns its error. */
+  handleFailure(
     { url, operation }: Pick<OpenedWatch<unknown>, "url" | "operation">,
     thrown: unknown,
   ): HedgerowError {

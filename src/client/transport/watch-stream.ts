@@ -1,4 +1,5 @@
 import type { DescMethod, Message } from "@bufbuild/protobuf";
+import type { CallOptions } from "@connectrpc/connect";
 import {
   type FeedItem,
   HedgerowService,
@@ -8,6 +9,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import { fillVersions } from "./older-releases.ts";
+import type { StreamFreshness } from "./stream-freshness.ts";
 
 /**
  * How a stream ends without an error. "ended": the node has ended the watch. "reopen": the client has ended the stream, and
@@ -19,10 +21,17 @@ export type WatchStreamEnd = "ended" | "reopen";
 export interface WatchStream<Response = Message> {
   /** The headers of the response that carries the stream. */
   readonly header: Headers;
+  /** The estimate that the items of a feed share. A single stream has none. */
+  readonly freshness?: StreamFreshness;
   /** Takes the next response, which other streams may share. Call it one at a time. Rejects if the stream has failed. */
   next(): Response | WatchStreamEnd | Promise<Response | WatchStreamEnd>;
   /** Ends the stream and its operation. */
   close(): void;
+}
+
+export interface WatchCallOptions extends CallOptions {
+  /** Called before the first response of each stream. */
+  onStream?(stream: Pick<WatchStream, "freshness">): void;
 }
 
 /** A stream with a request of its own. */

@@ -214,6 +214,75 @@ const HEARTBEATS: readonly Case[] = [
   },
 ];
 
+/** A feed without a mirror, which is 300 s old. Its start may then hide 3 s of lag. */
+const OLD_FEED: readonly Step[] = [
+  ...FEED,
+  ...Array.from({ length: 30 }, (): Step[] => [{ passMs: 10_000 }, HEARTBEAT]).flat(),
+];
+
+/** A new mirror of "k/" whose `opened` and first copy take these times. The node sends the copy at `elapsed`. */
+const newMirror = (openedMs: number, copyMs: number, elapsed: string): Step[] => [
+  { call: "mirror", key: "k/" },
+  prefixRequest("k/", null, "nothing"),
+  { passMs: openedMs },
+  { respondTo: "k/", respond: "opened" },
+  { passMs: copyMs },
+  { respondTo: "k/", respond: changes(1, 1, { elapsed }) },
+  { returns: null },
+];
+const isSynced = (synced: boolean): Step => ({ call: "mirrorIsSynced", returns: synced });
+
+const BACKLOGS: readonly Case[] = [
+  {
+    name: "a new mirror is not synced if its first copy has waited for 6 s behind other responses",
+    steps: [
+      [...FEED, ...newMirror(0, 6_000, "0s"), isSynced(false)],
+      [{ respondTo: "k/", respond: changes(2, 1, { elapsed: "6s" }) }, isSynced(true)],
+    ],
+  },
+  {
+    name: "a new mirror is synced if the node has needed 6 s to start it",
+    steps: [FEED, newMirror(6_000, 0, "6s"), isSynced(true)],
+  },
+  {
+    name: "in an old feed, a new mirror is not synced if its opened has waited for 6 s behind other responses",
+    steps: [
+      [...OLD_FEED, ...newMirror(6_000, 0, "300s"), isSynced(false)],
+      [{ respondTo: "k/", respond: changes(2, 1, { elapsed: "306s" }) }, isSynced(true)],
+    ],
+  },
+  {
+    name: "in an old feed, a new mirror is synced if the node has needed 6 s to read its first copy",
+    steps: [OLD_FEED, newMirror(0, 6_000, "306s"), isSynced(true)],
+  },
+];
+
+const KEYS = Array.from({ length: 16 }, (_, i) => `k${i}`);
+const watchFromNow = (key: string): Step => ({ call: "watch", key, fromNow: true });
+
+const START_READS: readonly Case[] = [
+  {
+    name: "the start reads that travel alone wait for each other without using up their timeouts",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      { whenever: "BatchReads", respond: { error: "not_supported" } },
+      { whenever: "Get", delayMs: 400, respond: { message: { entries: [{ id: "-" }] } } },
+      KEYS.map(watchFromNow),
+      {
+        inAnyOrder: KEYS.map((key) => ({ request: "WatchLog", with: { key }, respond: "opened" })),
+      },
+    ],
+  },
+  {
+    name: "without shareRequests no start read waits for another",
+    client: { shareRequests: false },
+    steps: KEYS.map((key): Step[] => [
+      watchFromNow(key),
+      { request: "Get", with: { key }, afterMs: 0, respond: "nothing" },
+    ]),
+  },
+];
+
 /** The watches of "x/" and "y/" continue in a feed of the second address, where other calls follow. */
 const bothContinue = (cursorOfY: string | null): Step[] => [
   {
@@ -299,8 +368,10 @@ const NO_FEED: readonly Step[] = [
   { fails: "expired" },
 ];
 
-/** A unary call cannot end as a stream does. */
-const REFUSALS_OF_CHANGES = REFUSALS.filter((each) => !Object.hasOwn(Object(each), "gatewayError"));
+/** A unary call cannot end as a stream does. A change has its feed's token, which may have been replaced. */
+const REFUSALS_OF_CHANGES = REFUSALS.filter(
+  (each) => !Object.hasOwn(Object(each), "gatewayError") && Object(each).proxyStatus !== 401,
+);
 
 const FALLBACKS: readonly Case[] = [
   ...REFUSALS.map((respond): Case => ({
@@ -372,6 +443,19 @@ const FALLBACKS: readonly Case[] = [
       [prefixRequest("x/", "c1", "opened", { singly: true }), ...NO_FEED],
     ],
   },
+  ...([{ proxyStatus: 401 }, { error: "unauthenticated" }] as const).map((respond): Case => ({
+    name: `after ${JSON.stringify(respond)} for a change, the items continue in a new feed, and only the third time singly`,
+    client: { addresses: 2 },
+    steps: [
+      FEED,
+      ...[false, false, true].map((singly): Step[] => [
+        ...CHANGE_IN_FLIGHT,
+        ...canceled("y/"),
+        { respondTo: "change", respond },
+        prefixRequest("x/", "c1", "opened", singly ? AT_ONCE_SINGLY : { to: "a", afterMs: 0 }),
+      ]),
+    ],
+  })),
   {
     name: "a successful change resets the count of failed changes",
     steps: [
@@ -386,6 +470,8 @@ export const FEEDS: readonly Case[] = [
   ...ITEMS,
   ...CHANGES,
   ...HEARTBEATS,
+  ...BACKLOGS,
+  ...START_READS,
   ...BREAKS,
   ...FALLBACKS,
 ];

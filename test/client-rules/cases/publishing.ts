@@ -204,6 +204,33 @@ const ENDS: readonly Case[] = [
     ],
   },
   {
+    name: "a request goes on after its only call has timed out, and the address stays",
+    client: { addresses: 2 },
+    steps: [
+      [publish("late", { timeoutMs: 100 }), request(1, ["late"], "nothing")],
+      { fails: "timeout", afterMs: { min: 100, max: 150 } },
+      [publish("x"), { passMs: 5_000 }, { respondTo: "request", respond: DONE }],
+      [request(2, ["x"], DONE, { to: "a", afterMs: 0 }), ...succeed("x")],
+    ],
+  },
+  {
+    name: "a request that did nothing keeps its number, also after its only call has timed out",
+    steps: [
+      [publish("late", { timeoutMs: 100 }), request(1, ["late"], "nothing"), { fails: "timeout" }],
+      [{ passMs: 1_000 }, { respondTo: "request", respond: { error: "unavailable" } }],
+      [{ passMs: 2_000 }, publish("x"), request(1, ["x"], DONE), ...succeed("x")],
+    ],
+  },
+  {
+    name: "a call whose time ends between two attempts fails with the last attempt's error",
+    steps: [
+      shared(publish("x", { timeoutMs: 500 })),
+      { respondTo: "request", respond: { error: "unavailable", retryDelayMs: 1_000 } },
+      { fails: "unavailable", of: "x", afterMs: { min: 0, max: 500 } },
+      [request(2, ["y"], DONE, {}), ...succeed("y")],
+    ],
+  },
+  {
     name: "a repeated request lacks the calls that have ended",
     steps: [
       [...shared(), { cancel: "x" }, { fails: "canceled", of: "x" }],

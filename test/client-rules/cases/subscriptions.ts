@@ -37,6 +37,14 @@ const CONFIRMATIONS: readonly Case[] = [
     ],
   },
   {
+    name: "before its first confirmation a subscription fails with unauthenticated at once, like a read",
+    steps: [
+      { call: "subscribe", key: "t" },
+      { request: "Subscribe", respond: { error: "unauthenticated" } },
+      [{ fails: "unauthenticated", afterMs: 0 }, { passMs: 1_000 }],
+    ],
+  },
+  {
     name: "without a node, subscribe fails within the client's timeout",
     steps: [
       { whenever: "Subscribe", respond: "connection refused" },

@@ -51,6 +51,7 @@ class Call:
     handler_puts: str = ""
     owner: str | None = None
     sleeps: bool = False
+    from_now: bool = False
     bytes: int = 0
 
 
@@ -135,7 +136,9 @@ class Session:
                 mirror = cluster.mirror(key, timeout=timeout, background=call.background, **callbacks)
                 self._mirror = await result_of(mirror)
             case "watch":
-                await self._consume(number, call, cluster.watch(key, from_id=""), lambda entry: entry.id)
+                await self._consume(
+                    number, call, cluster.watch(key, from_id=None if call.from_now else ""), lambda entry: entry.id
+                )
             case "watchPrefix":
                 await self._consume(number, call, cluster.watch_prefix(key), lambda batch: batch.cursor)
             case "subscribe":

@@ -86,7 +86,7 @@ class Session {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
     const { background, callbacks, onSend, handlerPuts, ...ofWork } = more;
-    const { owner, lingerMs = 0, failures, sleeps, bytes = 0, ...other } = ofWork;
+    const { owner, lingerMs = 0, failures, sleeps, fromNow, bytes = 0, ...other } = ofWork;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
@@ -116,7 +116,9 @@ class Session {
         });
         return null;
       case "watch":
-        return consume(textsOf(cluster.watch(key, { fromId: "", signal }), ({ id }) => id));
+        return consume(
+          textsOf(cluster.watch(key, { fromId: fromNow ? undefined : "", signal }), ({ id }) => id),
+        );
       case "watchPrefix":
         return consume(textsOf(cluster.watch({ prefix: key, signal }), ({ cursor }) => cursor));
       case "subscribe":
@@ -310,6 +312,7 @@ interface AllFields {
   readonly lingerMs?: number;
   readonly failures?: number;
   readonly sleeps?: true;
+  readonly fromNow?: true;
   readonly bytes?: number;
 }
 

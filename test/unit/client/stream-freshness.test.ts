@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { StreamFreshness } from "../../../src/client/cluster/stream-freshness.ts";
+import { StreamFreshness } from "../../../src/client/transport/stream-freshness.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 
 /** Returns a function that takes a response's arrival and `elapsed`, and gives the milliseconds for which it counts. */
@@ -16,7 +16,7 @@ function receiver() {
   return { freshness, receive };
 }
 
-test("a response's delay counts against it, until the delay is gone or another stream begins", () => {
+test("a response's delay counts against it, until the delay is gone or the estimate restarts", () => {
   const { freshness, receive } = receiver();
   expect([receive(700, 0), receive(4_700, 1_000), receive(9_700, 9_000)]).toEqual([
     5_000, 2_010, 5_000,

@@ -33,7 +33,7 @@ class AddressFeeds:
     def is_refused(self) -> bool:
         return now() < self._refused_until
 
-    def feed(self) -> Feed:
+    def open_feed(self) -> Feed:
         """Returns the feed of the current token, which it opens if necessary. The caller must add an item."""
         headers = self._connection.headers()
         if (token := headers.get("authorization")) not in self._feeds:

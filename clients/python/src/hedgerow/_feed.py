@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 from collections.abc import Coroutine, Mapping
+from http import HTTPStatus
 from itertools import islice
 from typing import Any, Protocol
 
@@ -15,6 +16,7 @@ from ._connection import STREAM_IDLE_TIMEOUT, Connection, with_timeout
 from ._envelopes import END_OF_STREAM, envelope_of, take_envelope
 from ._errors import HedgerowError
 from ._feed_item import FeedItem
+from ._freshness import StreamFreshness
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._log import logger
 from ._pacer import Pacer
@@ -69,6 +71,8 @@ class Feed:
         """Each change needs the token that has opened the feed."""
         self.pacer = pacer
         self.unread = unread
+        self.freshness = StreamFreshness()
+        """The feed's mirrors share it, so a new one knows how late its first response is."""
         self.heartbeats = 0
         self.heard_at = now()
         self._calls = calls
@@ -77,6 +81,7 @@ class Feed:
         self._id: str | None = None
         """None until the first response."""
         self._last_item_id = 0
+        self._last_opened_id = 0
         self._items: dict[int, FeedItem[Any]] = {}
         self._additions: dict[int, tuple[pb.FeedItem, int]] = {}
         """The items that no request has carried yet, each with its size."""
@@ -92,7 +97,7 @@ class Feed:
         item = self._items[self._last_item_id] = FeedItem(self, self._last_item_id, kind)
         self._additions[item.id] = pb.FeedItem(id=item.id, request=Oneof(kind.field, request)), size + _ADD_OVERHEAD
         if timeout is not None:
-            item.first_response_timer = Timer(timeout, lambda: item.abort(self._failure_of(self._timeout_error())))
+            item.first_response_timer = Timer(timeout, lambda: item.abort(self._fail_streams(self._timeout_error())))
         if item.id == _MAX_ID:
             self._end(REOPEN)
         self._change_soon()
@@ -155,8 +160,10 @@ class Feed:
             self.heartbeats += 1
         elif event.field == "feed":
             self._id = event.value
+            self.freshness.begin()
             self._change_soon()
         elif event.field == "opened":
+            self._last_opened_id = max([self._last_opened_id, *response.ids])
             for item in items:
                 item.mark_open()
         elif event.field == "failure":
@@ -184,7 +191,7 @@ class Feed:
     def _fail_items(self, items: list[FeedItem[Any]], error: HedgerowError) -> None:
         if not items:
             return
-        end = self._failure_of(error)
+        end = self._fail_streams(error)
         for item in items:
             self._items.pop(item.id, None)
             item.finish(end)
@@ -219,7 +226,7 @@ class Feed:
             del self._removals[:_MAX_REMOVALS]
             request.add = self._take_additions(_MAX_CHANGE_BYTES - len(request.to_binary()))
             error = await self._change(request)
-            if error is not None and self._listener.on_change_failed(error):
+            if error is not None and (self._listener.on_change_failed(error) or error.code == "unauthenticated"):
                 self._end(REOPEN)
             elif error is not None:
                 self._fail(error)
@@ -233,10 +240,21 @@ class Feed:
                 response = await self._service.post("ChangeFeed", headers, request.to_binary())
         except Exception as error:
             return connection_error(self.connection.address, error)
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            # The feed's token may have been replaced, also at a proxy. The next feed has the current one.
+            return response_error(self.connection.address, response)
         if not is_success(response):
             return self._error_unless_refused(response)
+        self._mark_added(request.add)
         self._listener.on_changed()
         return None
+
+    def _mark_added(self, added: list[pb.FeedItem]) -> None:
+        """Starts to measure the backlog, except behind many items that the node has yet to start."""
+        time = now()
+        for each in added:
+            if (item := self._items.get(each.id)) and item.id - self._last_opened_id <= _MAX_ADDS:
+                item.added_at = time
 
     def _take_additions(self, free_bytes: int) -> list[pb.FeedItem]:
         taken: list[pb.FeedItem] = []
@@ -257,7 +275,7 @@ class Feed:
     def _timeout_error(self) -> HedgerowError:
         return connection_error(self.connection.address, TimeoutError())
 
-    def _failure_of(self, error: HedgerowError) -> StreamEnd:
+    def _fail_streams(self, error: HedgerowError) -> StreamEnd:
         return fail_streams(self._calls, self.connection, error)
 
     def _fail(self, error: HedgerowError) -> None:
@@ -266,7 +284,7 @@ class Feed:
         if self._id is not None:
             count, address = len(self._items), self.connection.address
             logger.info("the feed from %s has broken, with %d watches and subscriptions: %s", address, count, error)
-        self._end(self._failure_of(error))
+        self._end(self._fail_streams(error))
 
     def _end(self, end: StreamEnd) -> None:
         if self._has_ended:

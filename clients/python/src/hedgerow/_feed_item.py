@@ -5,6 +5,7 @@ from typing import Any, Protocol
 
 from ._clock import now
 from ._connection import Connection
+from ._freshness import StreamFreshness
 from ._pacer import Pacer
 from ._retry_rules import is_transient
 from ._service import Response
@@ -22,6 +23,7 @@ class ItemOwner(Protocol):
 
     connection: Connection
     pacer: Pacer
+    freshness: StreamFreshness
     unread: UnreadResponses
     heard_at: float
     heartbeats: int
@@ -32,12 +34,14 @@ class ItemOwner(Protocol):
 class FeedItem(StreamAttempt[Response]):
     """It queues the responses that arrive while its consumer is busy. It has no task."""
 
-    __slots__ = ("_feed", "_opened", "_unread", "_unread_bytes", "first_response_timer", "id", "kind")
+    __slots__ = ("_feed", "_opened", "_unread", "_unread_bytes", "added_at", "first_response_timer", "id", "kind")
 
     def __init__(self, feed: ItemOwner, id: int, kind: StreamKind[Response]) -> None:
-        super().__init__(feed.connection, feed.pacer)
+        super().__init__(feed.connection, feed.pacer, feed.freshness)
         self.id = id
         self.kind = kind
+        self.added_at: float | None = None
+        """Time of the response to its change. None if the delay of its `opened` does not measure the backlog."""
         self.first_response_timer: Timer | None = None
         self._feed = feed
         self._opened: tuple[float, int] | None = None
@@ -70,6 +74,7 @@ class FeedItem(StreamAttempt[Response]):
 
     def mark_open(self) -> None:
         self._opened = now(), self._feed.heartbeats
+        self.freshness.backlog = 0 if self.added_at is None else now() - self.added_at
 
     def offer(self, response: Response) -> bool:
         """Gives the response to a waiting consumer, whatever the limits. If it returns False, call `enqueue`."""

@@ -2,9 +2,10 @@
 
 import asyncio
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Awaitable, Mapping
 
 from ._calls import Calls
+from ._connection import Method
 from ._errors import HedgerowError
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -21,6 +22,8 @@ _MAX_STRAGGLERS = 16
 """Reads in progress at which the waiting ones start, all together. So a slow read holds up no others."""
 _MAX_ALONE = 4
 """Maximum reads in requests of their own. No batch carries a large value, or two versions."""
+_NEEDS_TURN = pb.GetResponse()
+"""Stands for the response of a call that must wait to travel alone."""
 
 
 class PositionReads:
@@ -30,29 +33,53 @@ class PositionReads:
         self._calls = calls
         self._in_progress = 0
         self._successes = 0
+        self._outage: HedgerowError | None = None
+        """The error of the last read during which no read has succeeded."""
         self._alone = asyncio.Semaphore(_MAX_ALONE)
         self._waiters: deque[asyncio.Future[HedgerowError | None]] = deque()
 
     async def read_newest(self, key: str) -> list[Entry]:
         """Returns the newest version. If that is from `no_append`, the newest appended version follows it."""
         await self._wait_for_turn()
-        successes = self._successes
         try:
-            response = await self._calls.call(self._get_alone, pb.GetRequest(key=key, limit=1), "read")
+            response = await self._read(pb.GetRequest(key=key, limit=1))
             if response.entries and response.entries[0].id == NO_APPEND_ID:
-                response = await self._calls.call(self._get_alone, pb.GetRequest(key=key, limit=2), "read")
-            self._successes += 1
-        except HedgerowError as error:
-            if is_transient(error) and self._successes == successes:
-                self._fail_waiters(error)
-            raise
+                response = await self._read(pb.GetRequest(key=key, limit=2))
         finally:
             self._end_turn()
         return [entry_of(entry) for entry in response.entries]
 
-    async def _get_alone(
+    async def _read(self, request: pb.GetRequest) -> pb.GetResponse:
+        """A call that must wait to travel alone begins again in its turn, so the wait uses none of its timeout."""
+        is_limited = self._calls.connection.shares_requests
+        response = await self._call(self._get_unless_busy if is_limited else Service.get, request)
+        if response is not _NEEDS_TURN:
+            return response
+        earlier = self._outage
+        async with self._alone:
+            if self._outage is not None and self._outage is not earlier:
+                raise self._outage.copy()
+            return await self._call(Service.get, request)
+
+    async def _call(
+        self, method: Method[pb.GetRequest, Awaitable[pb.GetResponse]], request: pb.GetRequest
+    ) -> pb.GetResponse:
+        successes = self._successes
+        try:
+            response = await self._calls.call(method, request, "read")
+        except HedgerowError as error:
+            if is_transient(error) and self._successes == successes:
+                self._fail_waiters(error)
+            raise
+        if response is not _NEEDS_TURN:
+            self._successes += 1
+        return response
+
+    async def _get_unless_busy(
         self, service: Service, request: pb.GetRequest, /, *, headers: Mapping[str, str], timeout_ms: int | None
     ) -> pb.GetResponse:
+        if self._alone.locked():
+            return _NEEDS_TURN
         async with self._alone:
             return await service.get(request, headers=headers, timeout_ms=timeout_ms)
 
@@ -80,6 +107,7 @@ class PositionReads:
 
     def _fail_waiters(self, error: HedgerowError) -> None:
         """No read has succeeded for a whole timeout. Otherwise each batch would wait that long again."""
+        self._outage = error.copy()
         while self._waiters:
             if not (waiter := self._waiters.popleft()).done():
                 waiter.set_result(error)

@@ -140,21 +140,18 @@ class Publisher:
         return calls
 
     async def _send(self, calls: list[_Publication]) -> HedgerowError | None:
-        """Makes one attempt. It also outlasts canceled callers, since an aborted request could cause a gap."""
+        """Makes one attempt. It also outlasts its callers, since an aborted request could cause a gap."""
         address, time = self._calls.connection.address, now()
-        # One call with a long timeout must not keep all later ones at a frozen node.
-        deadline = min(max(call.deadline for call in calls), time + self._calls.timeout)
-        timeout = max(0.001, deadline - time)
         for call in calls:
             delay = call.deadline - time + grace_of(call.deadline - time)
-            expire = partial(self._expire_in_flight, call, address)
-            call.set_timer(Timer(delay, expire) if call.deadline < deadline else None)
+            call.set_timer(Timer(delay, partial(self._expire_in_flight, call, address)))
         request = pb.PublishRequest(
             messages=[call.message for call in calls], publisher=self._id, sequence=self._sequence
         )
         self._in_flight = calls
         try:
-            await self._calls.attempt(Service.publish, request, timeout, calls[0].headers)
+            # One call with a long timeout must not keep all later ones at a frozen node.
+            await self._calls.attempt(Service.publish, request, self._calls.timeout, calls[0].headers)
             error = None
         except HedgerowError as failure:
             is_missing = failure.code == "not_supported"

@@ -16,7 +16,7 @@ def is_refusal(response: pyqwest.FullResponse, error: HedgerowError) -> bool:
 
 
 def is_proxy_page(response: pyqwest.FullResponse) -> bool:
-    """A proxy that answers an unknown path with a web page would fail each later request too."""
+    """A proxy that responds to an unknown path with a web page would fail each later request too."""
     return response.status in (200, 500) and not _is_from_node(response)
 
 

@@ -7,6 +7,7 @@ from typing import Any
 from ._calls import Calls
 from ._connection import Connection
 from ._errors import HedgerowError
+from ._freshness import StreamFreshness
 from ._pacer import Pacer
 from ._service import Response
 from ._stream_attempt import StreamAttempt, StreamEnd, fail_streams, task_error
@@ -27,7 +28,7 @@ class SingleStream(StreamAttempt[Response]):
         request: Any,
         first_timeout: float | None,
     ) -> None:
-        super().__init__(connection, pacer)
+        super().__init__(connection, pacer, StreamFreshness())
         self._calls = calls
         self._taken = asyncio.Event()
         self._task = calls.start_task(self._read(kind, request, first_timeout))

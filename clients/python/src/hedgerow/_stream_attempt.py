@@ -8,6 +8,7 @@ from ._calls import Calls
 from ._clock import now
 from ._connection import Connection
 from ._errors import HedgerowError
+from ._freshness import StreamFreshness
 from ._pacer import Pacer
 from ._retry_rules import is_transient
 from ._service import Response
@@ -82,10 +83,11 @@ def task_error(address: str, task: asyncio.Task[None]) -> HedgerowError:
 class StreamAttempt(ABC, Generic[Response]):
     """Its consumer calls `take`, and awaits `wait` if that has nothing. So a canceled wait loses no response."""
 
-    __slots__ = ("_end", "_next", "_pacer", "_waiter", "connection", "had_heartbeat")
+    __slots__ = ("_end", "_next", "_pacer", "_waiter", "connection", "freshness", "had_heartbeat")
 
-    def __init__(self, connection: Connection, pacer: Pacer) -> None:
+    def __init__(self, connection: Connection, pacer: Pacer, freshness: StreamFreshness) -> None:
         self.connection = connection
+        self.freshness = freshness
         self.had_heartbeat = False
         """Whether a single stream would have had a heartbeat, which a feed does not pass on. Valid after the end."""
         self._pacer = pacer

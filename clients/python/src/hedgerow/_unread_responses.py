@@ -11,20 +11,20 @@ _ITEM_OVERHEAD = 16
 """Bytes that a shared response counts for each item, for the references between them."""
 
 
-class Holder(Protocol):
+class ResponseReader(Protocol):
     def drop_if_oldest(self, response: "UnreadResponse[Any]") -> None: ...
 
 
 class UnreadResponse(Generic[Response]):
     """A response in the queues of one or many items."""
 
-    __slots__ = ("holders", "size", "unread_by", "value")
+    __slots__ = ("readers", "size", "unread_by", "value")
 
-    def __init__(self, value: Response, size: int, holders: list[Holder]) -> None:
+    def __init__(self, value: Response, size: int, readers: list[ResponseReader]) -> None:
         self.value = value
         self.size = size
-        self.holders = holders
-        self.unread_by = len(holders)
+        self.readers = readers
+        self.unread_by = len(readers)
 
 
 class UnreadResponses:
@@ -37,12 +37,12 @@ class UnreadResponses:
 
     def add(self, response: UnreadResponse[Any]) -> None:
         """Counts a response that its items have queued. Above the limit, the items furthest behind drop theirs."""
-        self._responses[response] = size = response.size + _ITEM_OVERHEAD * len(response.holders)
+        self._responses[response] = size = response.size + _ITEM_OVERHEAD * len(response.readers)
         self._bytes += size
         while self._bytes > _MAX_UNREAD_BYTES:
             oldest = next(iter(self._responses))
-            for holder in oldest.holders:
-                holder.drop_if_oldest(oldest)
+            for reader in oldest.readers:
+                reader.drop_if_oldest(oldest)
 
     def release(self, response: UnreadResponse[Any]) -> None:
         """Called by each item that no longer has the response in its queue."""

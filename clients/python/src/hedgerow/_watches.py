@@ -6,7 +6,6 @@ from datetime import datetime
 from typing import Literal, NamedTuple
 
 from ._errors import HedgerowError
-from ._freshness import StreamFreshness
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._position_reads import NO_APPEND_ID
 from ._resumed_stream import ResumedStream
@@ -117,7 +116,6 @@ class PrefixWatch(ResumedStream[PrefixResponse, Batch]):
         """Time at which the last batch is too old for a mirror."""
         self._timed = timed
         self._is_established = is_established
-        self._freshness = StreamFreshness()
         self._prefix = prefix
         self._cursor = cursor
         self._state: tuple[str, bool, bool] | None = None
@@ -141,7 +139,7 @@ class PrefixWatch(ResumedStream[PrefixResponse, Batch]):
         return None
 
     def _begin_stream(self) -> pb.WatchPrefixRequest:
-        self._entries, self._outages, self._freshness = [], 0, StreamFreshness()
+        self._entries, self._outages = [], 0
         return pb.WatchPrefixRequest(prefix=self._prefix, cursor=self._cursor, heartbeats=True, timed=self._timed)
 
     def _first_timeout(self) -> float | None:
@@ -155,7 +153,8 @@ class PrefixWatch(ResumedStream[PrefixResponse, Batch]):
         self._entries.extend(response.entries)
         if response.partial:
             return None
-        self.fresh_until = self._freshness.fresh_until(response.elapsed)
+        assert self._attempt is not None
+        self.fresh_until = self._attempt.freshness.fresh_until(response.elapsed)
         error = None if response.outage is None else HedgerowError(response.outage.code, response.outage.message)
         entries, self._entries = self._entries, []
         return Batch(entries, response.cursor, response.synced, error)

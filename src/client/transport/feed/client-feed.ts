@@ -10,9 +10,10 @@ import {
 } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { Operation, sleep } from "../../../runtime/operation.ts";
 import type { Clock } from "../../../runtime/runtime.ts";
-import { afterTurn } from "../../../runtime/web.ts";
+import { afterTurn, jumpDetector } from "../../../runtime/web.ts";
 import type { NodeConnectionOptions } from "../connection.ts";
 import { errorFromDetail } from "../sharing/shared-attempt.ts";
+import { StreamFreshness } from "../stream-freshness.ts";
 import { type FeedFrame, FeedRequestFailure, readFeed, sendFeedChange } from "./feed-requests.ts";
 import { type ItemCarrier, type ItemEnd, ItemStream } from "./item-stream.ts";
 import { PendingChanges } from "./pending-changes.ts";
@@ -27,6 +28,8 @@ const TURN_BYTES = 256 * 1024;
 const ITEMS_PER_TURN = 500;
 /** Milliseconds after which a quiet stream of its own would have a heartbeat. A busy feed has none. */
 const QUIET_ITEM_MS = 8_000;
+/** Items before a new one that the node may have yet to start. Behind more, a late `opened` proves no backlog. */
+const MAX_UNOPENED_ITEMS = 1_000;
 /** The greatest id of the protocol. */
 const MAX_ITEM_ID = 2 ** 32 - 1;
 
@@ -63,6 +66,7 @@ export class ClientFeed implements ItemCarrier {
   readonly unread: UnreadResponses;
   #state: FeedState = { kind: "opening" };
   #lastId = 0;
+  #lastOpenedId = 0;
   readonly #items = new Map<number, ItemStream>();
   readonly #changes = new PendingChanges();
   /** The opened watches without a response, oldest first, with the time of the heartbeat that establishes each. */
@@ -70,12 +74,25 @@ export class ClientFeed implements ItemCarrier {
   /** None of these times is earlier. */
   #heartbeatAt = Number.POSITIVE_INFINITY;
   readonly #stream: Operation;
+  readonly #freshness: StreamFreshness;
+  #hasJumped: () => boolean;
 
   /** Add the first item in the same turn. */
   constructor(private readonly options: ClientFeedOptions) {
     this.unread = options.unread;
     this.#stream = new Operation(options.clock, "WatchFeed", {}, Infinity);
+    this.#freshness = new StreamFreshness(options.clock);
+    this.#hasJumped = jumpDetector(options.clock);
     void this.#read();
+  }
+
+  /** The feed's mirrors share it, so a new one knows how late its first response is. */
+  get freshness(): StreamFreshness {
+    if (this.#hasJumped()) {
+      this.#hasJumped = jumpDetector(this.options.clock);
+      this.#freshness.restart();
+    }
+    return this.#freshness;
   }
 
   /** `requestBytes`: the encoded length of `request`. The item ends with `operation`. */
@@ -151,6 +168,7 @@ export class ClientFeed implements ItemCarrier {
         this.#open(event.value);
         return 0;
       case "opened":
+        this.#measureBacklog(ids);
         this.#expectResponses(this.#itemsOf(ids));
         return 0;
       case "failure":
@@ -167,12 +185,30 @@ export class ClientFeed implements ItemCarrier {
   #open(id: string): void {
     if (this.#state.kind !== "opening") return;
     this.#state = { kind: "idle", id };
+    this.#freshness.begin();
     this.options.onSuccess("opening");
     this.#changeSoon();
   }
 
   #itemsOf(ids: readonly number[]): ItemStream[] {
     return ids.flatMap((id) => this.#items.get(id) ?? []);
+  }
+
+  #markAdded(add: readonly FeedItem[]): void {
+    const now = this.options.clock.now();
+    for (const { id } of add) {
+      const item = this.#items.get(id);
+      if (item !== undefined && id - this.#lastOpenedId <= MAX_UNOPENED_ITEMS) item.addedAt = now;
+    }
+  }
+
+  #measureBacklog(openedIds: readonly number[]): void {
+    const now = this.options.clock.now();
+    for (const id of openedIds) {
+      this.#lastOpenedId = Math.max(this.#lastOpenedId, id);
+      const item = this.#items.get(id);
+      if (item !== undefined) this.#freshness.backlogMs = now - (item.addedAt ?? now);
+    }
   }
 
   /** A timed watch has its own heartbeats, and only a subscription's confirmation may be its first response. */
@@ -230,11 +266,13 @@ export class ClientFeed implements ItemCarrier {
     await null; // the changes of this moment share the request
     while (!this.#hasEnded && !this.#changes.isEmpty) {
       using attempt = new Operation(clock, "ChangeFeed", { signal }, timeoutMs);
+      const change = { feed: id, ...this.#changes.take() };
       try {
-        await sendFeedChange(connection, { feed: id, ...this.#changes.take() }, attempt);
+        await sendFeedChange(connection, change, attempt);
       } catch (thrown) {
         return this.#fail("changing", thrown);
       }
+      this.#markAdded(change.add);
       onSuccess("changing");
     }
     if (!this.#hasEnded) this.#state = { kind: "idle", id };

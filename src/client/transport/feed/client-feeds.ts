@@ -131,6 +131,8 @@ export class ClientFeeds {
     const { clock, logger, addresses } = this.options;
     const address = this.#addressOf(url);
     const givesUp = step === "changing" && ++address.failedChanges >= MAX_FAILED_CHANGES;
+    // The feed's token may have been replaced, also at a proxy. The next feed has the current one.
+    if (step === "changing" && error.code === "unauthenticated" && !givesUp) return "reopen";
     if (givesUp || kind !== "failed") this.#useSingleStreams(url, error);
     if (givesUp || kind === "refused") return "reopen";
     if (mayRepeat(error, "read")) addresses.leave(url, error);
@@ -151,6 +153,6 @@ export class ClientFeeds {
     address.singleStreamsUntil = clock.now() + FEED_REFUSED_MS;
     address.failedChanges = 0;
     const fields = { address: shownUrl(url), ...errorFields(error) };
-    logger.info("an address does not serve feeds: each watch gets its own stream", fields);
+    logger.warn("an address does not serve feeds: each watch gets its own stream", fields);
   }
 }

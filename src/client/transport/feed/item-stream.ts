@@ -2,6 +2,7 @@ import type { Message } from "@bufbuild/protobuf";
 import type { HedgerowError } from "../../../errors.ts";
 import type { FeedItem } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Operation } from "../../../runtime/operation.ts";
+import type { StreamFreshness } from "../stream-freshness.ts";
 import type { WatchStream, WatchStreamEnd } from "../watch-stream.ts";
 import type { ResponseReader, UnreadResponse, UnreadResponses } from "./unread-responses.ts";
 
@@ -11,12 +12,15 @@ export type ItemEnd = "reopen" | HedgerowError;
 /** The part of a feed that its items use. */
 export interface ItemCarrier {
   readonly header: Headers;
+  readonly freshness: StreamFreshness;
   readonly unread: UnreadResponses;
   remove(item: ItemStream): void;
 }
 
 /** The responses of one item of a feed. A waiting consumer gets a response at once, and for any other it is queued. */
 export class ItemStream implements WatchStream, ResponseReader {
+  /** Time of the response to its ChangeFeed. null if the delay of its `opened` does not measure the feed's backlog. */
+  addedAt: number | null = null;
   #unread: UnreadResponse[] = [];
   #unreadBytes = 0;
   #consumer: PromiseWithResolvers<Message | WatchStreamEnd> | null = null;
@@ -33,6 +37,10 @@ export class ItemStream implements WatchStream, ResponseReader {
 
   get header(): Headers {
     return this.feed.header;
+  }
+
+  get freshness(): StreamFreshness {
+    return this.feed.freshness;
   }
 
   get oldestUnread(): UnreadResponse | undefined {

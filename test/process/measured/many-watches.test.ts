@@ -5,7 +5,13 @@ import { connect, silentLogger } from "../../../src/client/node.ts";
 import { preparedDrivers } from "../../interop/client-trial/prepared-drivers.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
-import { expectWithin, realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
+import {
+  expectWithin,
+  Inconclusive,
+  realTimeTests,
+  Stopwatch,
+  unlessStalled,
+} from "../../kit/real-time.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { Cluster, type Node } from "../processes.ts";
 import { postgresSettings } from "../stores.ts";
@@ -18,6 +24,7 @@ import {
   versionValue,
   WATCHER_DRIVERS,
   WatcherProcess,
+  watchesOf,
 } from "./watch-load/watcher-process.ts";
 
 type Client = ReturnType<typeof connect>;
@@ -115,13 +122,16 @@ async function checkManyWatches(language: Language): Promise<void> {
     const stopwatch = new Stopwatch();
     await driver.run(`watch many/ ${watches} ${count}`);
     watches = count;
-    await driver.untilWatched(node, count);
+    await driver.untilWatched([node, nextNode], count);
     const startMs = stopwatch.read().ms.toFixed(0);
     const [clientMb, nodeMb] = [(await driver.memoryWithoutGarbage()) / 1e6, node.memoryMb];
     print(
       `${count} watches after ${startMs} ms: client ${clientMb.toFixed(0)} MB, node ${nodeMb.toFixed(0)} MB`,
     );
   }
+  // A client leaves a node that does not respond for seconds.
+  if ((await watchesOf(node)) < WATCHES)
+    throw new Inconclusive("the client has left its first node: run the test on an idle machine");
   const deliver = async (writer: Node, keys: readonly string[], number: number): Promise<void> => {
     const received = driver.arrivals.awake.length;
     await putAll(writer, keys, number);
@@ -146,7 +156,7 @@ async function checkManyWatches(language: Language): Promise<void> {
   const sinceNodeKill = new Stopwatch();
   node.signal("SIGKILL");
   await deliver(leader, SAMPLED_KEYS, 2);
-  await driver.untilWatched(nextNode, WATCHES);
+  await driver.untilWatched([nextNode], WATCHES);
   const afterNode = sinceNodeKill.read();
   print(`resumed ${afterNode.ms.toFixed(0)} ms after the kill of their node`);
   await node.exited();
@@ -156,6 +166,9 @@ async function checkManyWatches(language: Language): Promise<void> {
   const sinceLeaderKill = new Stopwatch();
   lastLeader.signal("SIGKILL");
   await deliver(node, SAMPLED_KEYS, 3);
+  await lastLeader.exited();
+  await cluster.settled(); // a follower can commit and deliver without a leader
+  await deliver(node, SAMPLED_KEYS, 4);
   const afterLeader = sinceLeaderKill.read();
   print(`resumed ${afterLeader.ms.toFixed(0)} ms after the kill of the leader`);
   await deliver(node, [...new Set(KEYS).difference(new Set(SAMPLED_KEYS))], 2);

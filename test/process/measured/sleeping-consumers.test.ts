@@ -39,8 +39,8 @@ async function checkOneSleeper(language: Language): Promise<void> {
   await using driver = new WatcherProcess(commandOf(language), [node.url]);
   await using control = new WatcherProcess(commandOf(language), [controlNode.url]);
   for (const each of [driver, control]) await each.run("watch bulk/ 0 1");
-  await driver.untilWatched(node, 1);
-  await control.untilWatched(controlNode, 1);
+  await driver.untilWatched([node], 1);
+  await control.untilWatched([controlNode], 1);
   await writer.put("bulk/0", versionValue(1));
   await driver.run("sleep bulk/ 0 1");
   await driver.untilReceived("sleeper", 1);

@@ -28,6 +28,10 @@ export function versionValue(number: number, payload = ""): string {
   return `${number}`.padStart(8, "0") + payload;
 }
 
+export function watchesOf(node: Node): Promise<number> {
+  return node.metric("hedgerow_watches");
+}
+
 export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 }
@@ -64,11 +68,12 @@ export class WatcherProcess implements AsyncDisposable {
     await until(what, holds, PATIENCE_MS);
   }
 
-  /** Waits until the node has `count` watches. */
-  untilWatched(node: Node, count: number): Promise<void> {
+  /** Waits until the nodes have `count` watches in all. */
+  untilWatched(nodes: readonly Node[], count: number): Promise<void> {
     return this.until(`${count} watches`, async () => {
-      await Bun.sleep(100); // more requests for its metrics would slow the node
-      return (await node.metric("hedgerow_watches")) >= count;
+      await Bun.sleep(100); // more requests for their metrics would slow the nodes
+      const counts = await Promise.all(nodes.map(watchesOf));
+      return counts.reduce((sum, each) => sum + each) >= count;
     });
   }
 
@@ -79,7 +84,7 @@ export class WatcherProcess implements AsyncDisposable {
 
   /** Anonymous resident memory, in bytes. */
   get memory(): number {
-    const status = readFileSync(`/proc/${this.#child.pid}/status`, "utf8");
+    const status = unlessGone(() => readFileSync(`/proc/${this.#child.pid}/status`, "utf8"), "");
     return Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024;
   }
 
@@ -93,8 +98,9 @@ export class WatcherProcess implements AsyncDisposable {
   /** Number of the driver's sockets, without its Unix sockets. The kernel's list of TCP sockets takes too long to read. */
   get connections(): number {
     const folder = `/proc/${this.#child.pid}`;
-    const links = readdirSync(`${folder}/fd`).map((fd) => linkOf(`${folder}/fd/${fd}`));
-    const unixSockets = readFileSync(`${folder}/net/unix`, "utf8").split("\n");
+    const descriptors = unlessGone(() => readdirSync(`${folder}/fd`), []);
+    const links = descriptors.map((fd) => unlessGone(() => readlinkSync(`${folder}/fd/${fd}`), ""));
+    const unixSockets = readFileSync("/proc/net/unix", "utf8").split("\n");
     const unixLinks = new Set(unixSockets.map((line) => `socket:[${line.split(/\s+/)[6]}]`));
     return links.filter((link) => link.startsWith("socket:") && !unixLinks.has(link)).length;
   }
@@ -119,12 +125,12 @@ export class WatcherProcess implements AsyncDisposable {
   }
 }
 
-/** Empty if the descriptor was closed meanwhile. */
-function linkOf(path: string): string {
+/** Returns `absent` for a descriptor that was closed meanwhile, or a driver that has exited. The next wait reports an exit. */
+function unlessGone<T>(read: () => T, absent: T): T {
   try {
-    return readlinkSync(path);
+    return read();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return "";
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return absent;
     throw error;
   }
 }

@@ -82,7 +82,9 @@ type Client struct {
 	isWatchLimitLogged atomic.Bool
 	// The same for a node without topics, since a subscription last resumed.
 	isOlderNodeLogged atomic.Bool
-	watchReads        watchReads
+	// The same for an outage of subscriptions.
+	isTopicOutageLogged atomic.Bool
+	watchReads          watchReads
 	// Guards unread, and all feeds with their items.
 	feedMu sync.Mutex
 	unread unreadResponses

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
+	"time"
 	"unicode/utf8"
 
 	pb "hedgerow/hedgerowv1"
@@ -42,7 +43,7 @@ func (c *Client) Publish(ctx context.Context, topic string, data []byte) error {
 		return err
 	}
 	if len(data) > maxMessageBytes {
-		return newError(ErrTooLarge, nil, "data is %d bytes, the limit is %d: shorten it", len(data), maxMessageBytes)
+		return newError(ErrTooLarge, nil, "data is %d bytes, the limit is %d: store it, and publish its key", len(data), maxMessageBytes)
 	}
 	if !c.calls.enter() {
 		return closedError()
@@ -79,6 +80,8 @@ type Subscription struct {
 	data   [][]byte
 	// Whether the next response is the first of a new stream.
 	isResumed bool
+	// When the last confirmed stream broke off.
+	interruptedAt time.Time
 	// The error that has ended the subscription, or nil.
 	end error
 }
@@ -97,7 +100,8 @@ func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, er
 	context.AfterFunc(ctx, stop) // the program need not call Close after the end of its context
 	s := &Subscription{client: c, topic: topic, ctx: ctx, close: func() { cancel(errSubscriptionClosed) }}
 	s.responses = resumedStream[pb.SubscribeResponse]{
-		client: c, what: "Subscribe", open: s.resume, outlasts: s.outlasts, isEstablished: true, hasResponded: true,
+		client: c, what: "Subscribe", open: s.resume, onOutage: s.logOutage, outlasts: s.outlasts,
+		isEstablished: true, hasResponded: true,
 	}
 	waiting, endWait := context.WithTimeout(ctx, c.timeout)
 	defer endWait()
@@ -106,6 +110,7 @@ func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, er
 		s.close()
 		return nil, err
 	}
+	c.isTopicOutageLogged.Store(false)
 	s.accept(confirmation)
 	return s, nil
 }
@@ -139,8 +144,18 @@ func (s *Subscription) open(ctx context.Context, e *endpoint) responseStream[pb.
 }
 
 func (s *Subscription) resume(ctx context.Context, e *endpoint) responseStream[pb.SubscribeResponse] {
-	s.isResumed = true
+	if !s.isResumed {
+		s.isResumed, s.interruptedAt = true, time.Now()
+	}
 	return s.open(ctx, e)
+}
+
+// logOutage warns once for all subscriptions, after the client's timeout without a node. A refusal has its own warning.
+func (s *Subscription) logOutage(failure *Error) {
+	c, isRefusal := s.client, failure.Code == ErrOverloaded || failure.Code == ErrNotSupported
+	if s.isResumed && !isRefusal && time.Since(s.interruptedAt) >= c.timeout && !c.isTopicOutageLogged.Swap(true) {
+		c.logger.Warn("subscriptions have no node, and miss messages: trying again", "error", failure)
+	}
 }
 
 // outlasts lets the subscription pass a node of an older release, as during an update of the cluster.
@@ -157,6 +172,7 @@ func (s *Subscription) outlasts(failure *Error) bool {
 func (s *Subscription) accept(response *pb.SubscribeResponse) {
 	if s.isResumed {
 		s.client.isOlderNodeLogged.Store(false)
+		s.client.isTopicOutageLogged.Store(false)
 	}
 	s.hasGap, s.data, s.isResumed = response.Gap || s.isResumed, response.Data, false
 }

@@ -172,6 +172,28 @@ const OUTAGES: readonly Case[] = [
     ],
   },
   {
+    name: "after the client's timeout without a node, all subscriptions share one warning in each outage",
+    steps: [
+      // Single streams leave out the line of a broken feed.
+      { whenever: "WatchFeed", respond: { error: "not_supported" } },
+      ...["t", "u"].map((key): Step[] => [
+        { call: "subscribe", key, as: key },
+        { request: "Subscribe", singly: true, as: key, respond: messages() },
+        ...yields(key, "subscribed"),
+      ]),
+      { whenever: "Subscribe", singly: true, respond: "connection refused" },
+      ["t", "u"].map((key): Step => ({ respondTo: key, respond: "connection breaks" })),
+      [{ passMs: 9_000 }, { call: "logLines", returns: 1 }], // the fallback
+      [{ passMs: 16_000 }, { call: "logLines", returns: 2 }],
+      [{ cancel: "u" }, { fails: "canceled", of: "u" }],
+      [{ request: "Subscribe", singly: true, as: "t", respond: messages() }, ...yields("t", "gap")],
+      { whenever: "Subscribe", singly: true, respond: "connection refused" },
+      { respondTo: "t", respond: "connection breaks" },
+      [{ passMs: 9_000 }, { call: "logLines", returns: 2 }],
+      [{ passMs: 11_000 }, { call: "logLines", returns: 3 }],
+    ],
+  },
+  {
     name: "while all nodes are of an older release, a confirmed subscription goes on trying, and warns once",
     steps: [
       { whenever: "WatchFeed", respond: { error: "not_supported" } },

@@ -105,6 +105,31 @@ test("of the reads with which watches of noAppend keys start, at most four trave
   expect(gets.most).toBeWithin(1, 5);
 });
 
+test("without a node, the watches that wait for their first read fail with the others", async () => {
+  const asked = mock(() => "token");
+  const silent: HttpClient = ({ signal }) =>
+    new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
+  const { client } = recordedClient({ timeoutMs: 200, token: asked }, silent);
+  const watches = Array.from({ length: 2_000 }, (_, i) => client.watch(`${i}`).next());
+  const results = await Promise.allSettled(watches);
+  expect(results.filter(({ status }) => status === "rejected")).toHaveLength(2_000);
+  expect(asked.mock.calls.length).toBeLessThan(1_000);
+});
+
+test("a fallback to single streams is a warning", async () => {
+  const warn = mock();
+  const send: HttpClient = (request, isStreamed) =>
+    fetchClient(fetch)(
+      { ...request, url: request.url.replace("WatchFeed", "Unknown") },
+      isStreamed,
+    );
+  const { client } = recordedClient({ logger: { ...logger, warn } }, send);
+  await client.subscribe("t");
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining("does not serve feeds"), expect.anything()],
+  ]);
+});
+
 test("a publish with a long timeout holds back later ones for at most the client's timeout", async () => {
   const hang: HttpClient = ({ signal }) =>
     new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));

@@ -43,8 +43,6 @@ const TRANSACTION_KEYS = 100;
 const WRITERS = 4;
 
 const KEYS = Array.from({ length: WATCHES }, (_, i) => `many/${i}`);
-/** These show that the watches have resumed. Puts to all keys would measure the time of 20,000 deliveries instead. */
-const SAMPLED_KEYS = KEYS.filter((_, i) => i % 100 === 99);
 
 const commandOf = preparedDrivers(WATCHER_DRIVERS);
 
@@ -148,14 +146,14 @@ async function checkManyWatches(language: Language): Promise<void> {
   print(`another watcher's delay ${delay.toFixed(2)} ms, at an idle node ${idleDelay.toFixed(2)}`);
   const processorBefore = await processorTimeUs(node);
   const [rate = 0, idleRate = 0] = await queryRates(server, ["watched", "idle"]);
-  print(`${rate.toFixed(1)} queries a second, without watches and the lock ${idleRate.toFixed(1)}`);
+  print(`${rate.toFixed(1)} queries a second, without watches and leases ${idleRate.toFixed(1)}`);
   const busyShare = ((await processorTimeUs(node)) - processorBefore) / 1_000 / IDLE_MS;
   print(`the node used ${(100 * busyShare).toFixed(0)} % of a core meanwhile`);
   for (const each of idle.living) each.signal("SIGKILL");
 
   const sinceNodeKill = new Stopwatch();
   node.signal("SIGKILL");
-  await deliver(leader, SAMPLED_KEYS, 2);
+  await deliver(leader, KEYS, 2);
   await driver.untilWatched([nextNode], WATCHES);
   const afterNode = sinceNodeKill.read();
   print(`resumed ${afterNode.ms.toFixed(0)} ms after the kill of their node`);
@@ -165,17 +163,17 @@ async function checkManyWatches(language: Language): Promise<void> {
   const lastLeader = await cluster.settled();
   const sinceLeaderKill = new Stopwatch();
   lastLeader.signal("SIGKILL");
-  await deliver(node, SAMPLED_KEYS, 3);
+  await deliver(node, KEYS.slice(0, WATCHES / 2), 3);
   await lastLeader.exited();
   await cluster.settled(); // a follower can commit and deliver without a leader
-  await deliver(node, SAMPLED_KEYS, 4);
+  await deliver(node, KEYS.slice(WATCHES / 2), 3);
   const afterLeader = sinceLeaderKill.read();
   print(`resumed ${afterLeader.ms.toFixed(0)} ms after the kill of the leader`);
-  await deliver(node, [...new Set(KEYS).difference(new Set(SAMPLED_KEYS))], 2);
   await Bun.sleep(Math.max(0, LEASE_MS - sinceLeaderKill.read().ms));
   print(`at most ${connections.peak()} connections`);
 
   await driver.until("no lease is lost", () => true);
+  expect(await clientOf(node).getEntry("ephemeral")).toBeDefined();
   expect(await failureOf(clientOf(node).lock("held").tryAcquire())).toMatchObject({
     code: "taken",
   });

@@ -21,7 +21,11 @@ var (
 )
 
 func main() {
-	cluster := must(hedgerow.Connect(hedgerow.Config{Addresses: os.Args[1:]}))
+	onLost := func(context.Context) error {
+		reportLoss()
+		return nil
+	}
+	cluster := must(hedgerow.Connect(hedgerow.Config{Addresses: os.Args[1:], OnEphemeralLost: onLost}))
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); fmt.Println("done") {
 		switch words := strings.Fields(lines.Text()); words[0] {
 		case "watch", "sleep":
@@ -32,7 +36,8 @@ func main() {
 		case "wake":
 			close(woken)
 		case "hold":
-			context.AfterFunc(must(cluster.Lock(ctx, "held")).Context(), func() { fmt.Println("lost") })
+			context.AfterFunc(must(cluster.Lock(ctx, "held")).Context(), reportLoss)
+			must(cluster.Put(ctx, "ephemeral", "", hedgerow.Ephemeral()))
 		case "mirror":
 			go reportMirror(must(cluster.Mirror(ctx, "mirrored/")))
 		case "collect":
@@ -64,6 +69,8 @@ func reportMirror(mirror *hedgerow.Mirror) {
 }
 
 func report(event string, entry hedgerow.Entry) { fmt.Println(event, entry.Key, entry.Value[:8]) }
+
+func reportLoss() { fmt.Println("lost") }
 
 func must[T any](value T, err error) T {
 	if err != nil {

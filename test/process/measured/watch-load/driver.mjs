@@ -2,8 +2,9 @@
 import { createInterface } from "node:readline";
 import { connect } from "hedgerow/client";
 
+const reportLoss = () => console.log("lost");
 const report = (event, { key, value }) => console.log(`${event} ${key} ${value.slice(0, 8)}`);
-const cluster = connect(process.argv.slice(2));
+const cluster = connect(process.argv.slice(2), { onEphemeralLost: reportLoss });
 let wake;
 const woken = new Promise((resolve) => {
   wake = resolve;
@@ -27,9 +28,8 @@ const commands = {
   sleep: (...words) => watchKeys("sleeper", ...words),
   wake,
   async hold() {
-    (await cluster.lock("held").acquire()).signal.addEventListener("abort", () =>
-      console.log("lost"),
-    );
+    (await cluster.lock("held").acquire()).signal.addEventListener("abort", reportLoss);
+    await cluster.put("ephemeral", "", { ephemeral: true });
   },
   async mirror() {
     const copy = await cluster.mirror("mirrored/");

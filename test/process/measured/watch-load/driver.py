@@ -39,7 +39,10 @@ async def report_mirror(copy: hedgerow.Mirror) -> None:
 
 async def main() -> None:
     woken, is_held = asyncio.Event(), asyncio.Event()
-    async with hedgerow.connect_async(sys.argv[1:]) as cluster, asyncio.TaskGroup() as tasks:
+    async with (
+        hedgerow.connect_async(sys.argv[1:], on_ephemeral_lost=lambda: write("lost")) as cluster,
+        asyncio.TaskGroup() as tasks,
+    ):
         # A failed task could not end the driver while a thread reads stdin.
         commands = asyncio.StreamReader()
         await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(commands), sys.stdin)
@@ -54,6 +57,7 @@ async def main() -> None:
                 case ["hold"]:
                     tasks.create_task(hold(cluster, is_held))
                     await is_held.wait()
+                    await cluster.put("ephemeral", "", ephemeral=True)
                 case ["mirror"]:
                     tasks.create_task(report_mirror(await cluster.mirror("mirrored/")))
                 case ["collect"]:

@@ -650,6 +650,29 @@ interface StreamContext {
     readonly signal: AbortSignal;
 }
 
+/** An element of a subscription: a message, or a gap. */
+interface TopicMessage {
+    /** Whether this element is a gap: earlier messages may be missing. Load your state again. */
+    readonly gap: boolean;
+    /** The message, which no other subscription shares. Empty in a gap. */
+    readonly data: Uint8Array;
+}
+/**
+ * The messages of one topic, from the confirmation of the subscription on. Up to 4 MiB wait for the loop, also before it
+ * begins. A slower loop gets a gap. Leaving the loop closes the subscription. A loop that begins after the close throws
+ * `invalid_argument`, unless the signal has aborted. Two loops at once split the messages: subscribe once for each.
+ */
+interface Subscription extends AsyncIterable<TopicMessage>, AsyncDisposable {
+    /**
+     * Ends the subscription, and its loop without an error. Drops the unread messages. Idempotent, never throws.
+     *
+     * @example
+     * const messages = await cluster.subscribe("room/7");
+     * await messages.close();
+     */
+    close(): Promise<void>;
+}
+
 /**
  * The closed set of error codes, each with its Connect code and HTTP status. No other table translates between them.
  * `isOutcomeUnknown` marks the codes of calls that got no response.
@@ -1234,6 +1257,36 @@ interface Cluster extends AsyncDisposable {
      * }
      */
     broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]>;
+    /**
+     * Sends a message of at most 256 KiB to the current subscribers of `topic`, on all nodes. Resolves when this node has
+     * the message. It stores nothing, waits for no subscriber, and needs no database or leader. The messages of one node
+     * or client arrive in the order of its calls, and never twice.
+     *
+     * Throws `invalid_argument`, `too_large`, `canceled`, `stopped`. A client also throws `unavailable`, `overloaded`,
+     * `not_supported` at a release before 0.6.0, and `timeout` or `outcome_unknown` if the message may have been sent.
+     *
+     * @example
+     * await cluster.publish("room/7", "hello");
+     */
+    publish(topic: string, data: Bytes, options?: CallOptions): Promise<void>;
+    /**
+     * Subscribes to `topic`, and resolves when a node has confirmed that. The loop then gets each message that is
+     * published, or a gap after it. Load your state after this call, and again after each gap.
+     *
+     * `timeoutMs` limits only the wait for the confirmation. `signal` ends that wait with `canceled`, and the loop without
+     * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable`,
+     * `overloaded`, and `not_supported` at a release before 0.6.0. The loop outlasts any outage, and throws `stopped` when
+     * its node stops or its client closes.
+     *
+     * @example
+     * await using messages = await cluster.subscribe("room/7");
+     * await cluster.publish("room/7", "hello");
+     * for await (const { gap, data } of messages) {
+     *   console.log(gap ? "messages may be missing" : textOf(data));
+     *   break;
+     * }
+     */
+    subscribe(topic: string, options?: CallOptions): Promise<Subscription>;
     /**
      * Returns a named lock, independent of the leader lock. Call `acquire` to get it. Throws `invalid_argument` for a
      * name that begins with `hedge/spindle/`.
@@ -2399,6 +2452,8 @@ declare class Hedgerow implements HedgerowNode {
     sendToLeader(data: Bytes, options?: SendToLeaderOptions): Promise<Uint8Array>;
     broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]>;
     broadcastStream(data: Bytes, options?: BroadcastOptions): AsyncIterable<BroadcastReply>;
+    publish(topic: string, data: Bytes, options?: CallOptions): Promise<void>;
+    subscribe(topic: string, options?: CallOptions): Promise<Subscription>;
     /** A stop ends the stream without waiting for it. */
     streamToLeader(input: StreamInput, options?: StreamOptions): AsyncIterableIterator<Uint8Array>;
     /** A stop ends the stream without waiting for it. */
@@ -2468,4 +2523,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, ShardError, Sharder, jsonOf, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

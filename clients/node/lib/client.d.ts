@@ -367,6 +367,29 @@ type BroadcastReply = {
     readonly error: Error;
 };
 
+/** An element of a subscription: a message, or a gap. */
+interface TopicMessage$1 {
+    /** Whether this element is a gap: earlier messages may be missing. Load your state again. */
+    readonly gap: boolean;
+    /** The message, which no other subscription shares. Empty in a gap. */
+    readonly data: Uint8Array;
+}
+/**
+ * The messages of one topic, from the confirmation of the subscription on. Up to 4 MiB wait for the loop, also before it
+ * begins. A slower loop gets a gap. Leaving the loop closes the subscription. A loop that begins after the close throws
+ * `invalid_argument`, unless the signal has aborted. Two loops at once split the messages: subscribe once for each.
+ */
+interface Subscription extends AsyncIterable<TopicMessage$1>, AsyncDisposable {
+    /**
+     * Ends the subscription, and its loop without an error. Drops the unread messages. Idempotent, never throws.
+     *
+     * @example
+     * const messages = await cluster.subscribe("room/7");
+     * await messages.close();
+     */
+    close(): Promise<void>;
+}
+
 /**
  * The closed set of error codes, each with its Connect code and HTTP status. No other table translates between them.
  * `isOutcomeUnknown` marks the codes of calls that got no response.
@@ -951,6 +974,36 @@ interface Cluster extends AsyncDisposable {
      * }
      */
     broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]>;
+    /**
+     * Sends a message of at most 256 KiB to the current subscribers of `topic`, on all nodes. Resolves when this node has
+     * the message. It stores nothing, waits for no subscriber, and needs no database or leader. The messages of one node
+     * or client arrive in the order of its calls, and never twice.
+     *
+     * Throws `invalid_argument`, `too_large`, `canceled`, `stopped`. A client also throws `unavailable`, `overloaded`,
+     * `not_supported` at a release before 0.6.0, and `timeout` or `outcome_unknown` if the message may have been sent.
+     *
+     * @example
+     * await cluster.publish("room/7", "hello");
+     */
+    publish(topic: string, data: Bytes, options?: CallOptions): Promise<void>;
+    /**
+     * Subscribes to `topic`, and resolves when a node has confirmed that. The loop then gets each message that is
+     * published, or a gap after it. Load your state after this call, and again after each gap.
+     *
+     * `timeoutMs` limits only the wait for the confirmation. `signal` ends that wait with `canceled`, and the loop without
+     * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable`,
+     * `overloaded`, and `not_supported` at a release before 0.6.0. The loop outlasts any outage, and throws `stopped` when
+     * its node stops or its client closes.
+     *
+     * @example
+     * await using messages = await cluster.subscribe("room/7");
+     * await cluster.publish("room/7", "hello");
+     * for await (const { gap, data } of messages) {
+     *   console.log(gap ? "messages may be missing" : textOf(data));
+     *   break;
+     * }
+     */
+    subscribe(topic: string, options?: CallOptions): Promise<Subscription>;
     /**
      * Returns a named lock, independent of the leader lock. Call `acquire` to get it. Throws `invalid_argument` for a
      * name that begins with `hedge/spindle/`.
@@ -6708,8 +6761,9 @@ interface ClientOptions {
     /** Default: the platform's fetch, which bypasses the environment's proxy for this machine's own addresses. */
     readonly fetch?: Fetch | undefined;
     /**
-     * Whether concurrent reads, writes and calls of locks may share a request, which is faster. Default true. Never with
-     * `interceptors` or `fetch`, which see each call.
+     * Whether concurrent reads, writes and calls of locks may share a request, which is faster. With `connect` and `attach`,
+     * watches, mirrors and subscriptions then share one stream. Default true. Never with `interceptors` or `fetch`, which
+     * see each call.
      */
     readonly shareRequests?: boolean | undefined;
 }
@@ -6887,6 +6941,37 @@ type MethodExamples = {
      * }
      */
     watchPrefix: Methods["watchPrefix"];
+    /**
+     * @example
+     * await client.publish({ messages: [{ topic: "room/7", data: new TextEncoder().encode("hello") }] });
+     */
+    publish: Methods["publish"];
+    /**
+     * @example
+     * // The client continues a broken stream at the next address, with a gap.
+     * for await (const { gap, data } of client.subscribe({ topic: "room/7" })) {
+     *   console.log(gap ? "messages may be missing" : `${data.length} messages`);
+     *   break;
+     * }
+     */
+    subscribe: Methods["subscribe"];
+    /**
+     * @example
+     * const add = [{ id: 1, request: { case: "prefix" as const, value: { prefix: "flags/" } } }];
+     * for await (const { ids, event } of client.watchFeed({ add })) { // `connect` does all this for you
+     *   console.log(ids, event.case);
+     *   if (event.case === "prefix") break;
+     * }
+     */
+    watchFeed: Methods["watchFeed"];
+    /**
+     * @example
+     * for await (const { event } of client.watchFeed({})) {
+     *   if (event.case !== "feed") break;
+     *   await client.changeFeed({ feed: event.value, add: [{ id: 1, request: { case: "topic", value: { topic: "room/7" } } }] });
+     * }
+     */
+    changeFeed: Methods["changeFeed"];
     /**
      * @example
      * for await (const { token } of client.holdLock({ name: "nightly", wait: { seconds: 5n } })) {
@@ -7113,4 +7198,4 @@ declare function createClient(options: ClientOptions): HedgerowClient;
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
 export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeysOptions, KeysRequest, KeysResponse, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TaskFailures, TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeysOptions, KeysRequest, KeysResponse, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };

@@ -256,6 +256,7 @@ var KINDS = {
   timeZone: TEXT,
   to: TEXT,
   token: TEXT,
+  topic: TEXT,
   transaction: ["an object with if, put, delete", isObject],
   ttl: [
     'a text such as "30s", or a number of milliseconds',
@@ -355,8 +356,13 @@ function refuseWait(method, limits) {
 }
 function checkKind(method, name, given) {
   const [fix, is] = KINDS[name];
-  if (!is(given))
-    throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+  if (is(given))
+    return;
+  const example = name === "data" && isJsonContainer(given) ? ", such as JSON.stringify(data)" : "";
+  throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}${example}`);
+}
+function isJsonContainer(given) {
+  return Array.isArray(given) || Object.prototype.toString.call(given) === "[object Object]";
 }
 function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
@@ -719,6 +725,9 @@ var MAX_KEY_BYTES = 4096;
 var MAX_VALUE_BYTES = 2 * 1024 * 1024;
 var MAX_ID_BYTES = 128;
 var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
+var MAX_PUBLISH_MESSAGES = 1000;
+var MAX_PUBLISH_BYTES = 1024 * 1024;
 var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
 var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
 function checkName(name, what = "name") {
@@ -1154,6 +1163,47 @@ function checkUrl(given) {
   throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
 }
 
+// src/runtime/copy-bytes.ts
+function checkNotTransferred(what, data) {
+  if (data.length > 0 || !("detached" in data.buffer) || !data.buffer.detached)
+    return;
+  const message = `${what} has no bytes, its buffer was transferred: transfer a copy`;
+  throw usageError(message);
+}
+function copyBytes(what, data) {
+  checkNotTransferred(what, data);
+  return new Uint8Array(data);
+}
+
+// src/api/checks/topics.ts
+var utf82 = new TextEncoder;
+var LARGE_MESSAGE_FIX = "store it, and publish its key";
+function checkTopic(topic) {
+  checkName(topic, "topic");
+}
+function checkTopicMessage(topic, data) {
+  checkTopic(topic);
+  if (data.length <= MAX_TOPIC_MESSAGE_BYTES)
+    return;
+  const problem = `message is ${data.length} bytes, the limit is ${MAX_TOPIC_MESSAGE_BYTES}`;
+  throw new HedgerowError("too_large", `${problem}: ${LARGE_MESSAGE_FIX}`);
+}
+function checkPublish(topic, data, options) {
+  checkArguments("publish", { topic, data }, options, OPTIONS_OF.call);
+  const bytes = typeof data === "string" ? utf82.encode(data) : data;
+  checkTopicMessage(topic, bytes);
+  return bytes === data ? copyBytes("message", bytes) : bytes;
+}
+function checkSubscribe(topic, options) {
+  checkArguments("subscribe", { topic }, options, OPTIONS_OF.call);
+  checkTopic(topic);
+}
+function checkLoopStart(isClosed, signal) {
+  if (!isClosed || signal?.aborted)
+    return;
+  throw usageError("the subscription is closed, as after leaving its loop: subscribe again");
+}
+
 // src/concurrency/call-gate.ts
 var MAX_BYTES = 256 * 1024 * 1024;
 var ONE_CALL = { calls: 1, bytes: 0 };
@@ -1464,6 +1514,14 @@ class Operation {
         reject(error);
       });
     });
+  }
+  onEnd(run) {
+    this.#arm();
+    this.#racing ??= new Set;
+    if (this.#reason === null)
+      this.#racing.add(run);
+    else
+      run(this.#reason);
   }
   abandon() {
     if (this.#reason !== null || !this.#armed)
@@ -2016,7 +2074,7 @@ function closeAtSignals(client, closed) {
   onAbort(closed, () => signaledClients?.delete(client));
 }
 
-// src/client/reject-after-turn.ts
+// src/runtime/reject-after-turn.ts
 async function rejectAfterTurn(clock, error) {
   await sleep(clock, 0);
   throw error;
@@ -2179,6 +2237,10 @@ function errorFromResponse(status, headers, body, url = null) {
   const error = connectErrorOf(headers, body);
   const reported = error && (detailOf(error) ?? (isProxyStatus(status) ? null : fromConnectError(error)));
   return reported ?? proxyError(status, headers, body, url, error ?? undefined);
+}
+function nodeErrorFrom(headers, body) {
+  const error = connectErrorOf(headers, body);
+  return error && detailOf(error);
 }
 function connectErrorOf(headers, body) {
   const none = new ConnectError("no error of Connect");
@@ -2350,15 +2412,17 @@ async function plainCall(options, method, request, attempt) {
     throw ended ?? error;
   }
 }
-async function plainStream(options, method, request, signal, header = new Headers) {
-  const codec = codecOf(method);
+async function plainStream(options, method, request, signal, header) {
+  const response = await openPlainStream(options, method, request, signal, header);
+  return { header: response.header, message: messagesOf(response.body, codecOf(method).response) };
+}
+function openPlainStream(options, method, request, signal, header = new Headers) {
   header.set("content-type", "application/connect+proto");
-  const body = encodeEnvelope(0, codec.request.serialize(request));
-  const response = await post(options, method, header, body, signal);
-  return { header: response.header, message: messagesOf(response.body, codec) };
+  const body = encodeEnvelope(0, codecOf(method).request.serialize(request));
+  return post(options, method, header, body, signal);
 }
 async function* messagesOf(body, codec) {
-  const reader = new ResponseDecoder(codec.response, MAX_BYTES2);
+  const reader = new ResponseDecoder(codec, MAX_BYTES2);
   try {
     for await (const chunk of body)
       for (const message of reader.read(chunk))
@@ -3277,6 +3341,10 @@ var IDEMPOTENCY = {
   owner: "read",
   watchLog: "read",
   watchPrefix: "read",
+  publish: "at most once",
+  subscribe: "read",
+  watchFeed: "read",
+  changeFeed: "at most once",
   watchMembers: "read",
   spillRead: "read",
   spillStats: "read",
@@ -3810,7 +3878,7 @@ import { makeAnyClient } from "@connectrpc/connect";
 
 // src/client/transport/calls.ts
 import {
-  create as create6,
+  create as create7,
   isMessage as isMessage3
 } from "@bufbuild/protobuf";
 
@@ -4215,10 +4283,74 @@ function batchMethodOf(method, request, { acquisition }) {
   }
 }
 
+// src/client/transport/older-releases.ts
+import { isMessage } from "@bufbuild/protobuf";
+
+// src/portable/version-text.ts
+function versionOf({ id, timestamp }) {
+  return id === NO_APPEND_ID ? `-@${timestamp}` : id;
+}
+
+// src/client/transport/older-releases.ts
+function fillVersions(response) {
+  for (const each of versionsIn(response))
+    each.version ||= versionOf({ id: each.id, timestamp: microsOf(each.timestamp) });
+}
+function versionsIn(response) {
+  if (isMessage(response, PutResponseSchema))
+    return [response];
+  if (isMessage(response, GetResponseSchema))
+    return response.entries;
+  return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
+}
+function attemptError(error, request, url) {
+  const { ifVersion } = request ?? {};
+  if (error.current !== NO_APPEND_ID || !ifVersion?.startsWith(`${NO_APPEND_ID}@`))
+    return error;
+  const problem = `put: ${url} is of an older release, which cannot compare versions of noAppend puts`;
+  return new HedgerowError("not_supported", `${problem}: update the node`);
+}
+
+// src/client/transport/watch-stream.ts
+class SingleStream {
+  header;
+  operation;
+  onEnded;
+  #messages;
+  constructor(header, messages, operation, onEnded) {
+    this.header = header;
+    this.operation = operation;
+    this.onEnded = onEnded;
+    this.#messages = messages[Symbol.asyncIterator]();
+  }
+  async next() {
+    const { done, value } = await this.#messages.next();
+    if (done) {
+      this.onEnded();
+      return "ended";
+    }
+    fillVersions(value);
+    return value;
+  }
+  close() {
+    this.operation.abandon();
+  }
+}
+function itemRequestOf(method, request) {
+  const { watchLog, watchPrefix } = HedgerowService.method;
+  if (method === watchLog)
+    return { case: "log", value: request };
+  if (method === watchPrefix)
+    return { case: "prefix", value: request };
+  return { case: "topic", value: request };
+}
+
 // src/client/transport/attempt-sender.ts
 var WITH_HEARTBEATS = new Set([
   HedgerowService.method.watchLog,
   HedgerowService.method.watchPrefix,
+  HedgerowService.method.subscribe,
+  HedgerowService.method.watchFeed,
   HedgerowService.method.watchAttachment
 ]);
 
@@ -4226,12 +4358,14 @@ class AttemptSender {
   options;
   clock;
   shared;
+  feeds;
   shutdown;
   #transports;
-  constructor(options, clock, shared, shutdown) {
+  constructor(options, clock, shared, feeds, shutdown) {
     this.options = options;
     this.clock = clock;
     this.shared = shared;
+    this.feeds = feeds;
     this.shutdown = shutdown;
     this.#transports = new Map(options.urls.map((url) => [url, connectionTo({ ...options, url })]));
   }
@@ -4248,6 +4382,17 @@ class AttemptSender {
       return this.#openWatch(url, method, first, signal, headers, options);
     const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
     return this.#transportTo(url).stream(method, signal, undefined, headers, input);
+  }
+  async watch(url, method, request, options, operation) {
+    const { feeds } = this;
+    const mayShare = feeds !== null && this.options.shareRequests && this.#isPlain(options);
+    const item = mayShare ? await this.#joinFeed(feeds, url, method, request, operation) : null;
+    if (item !== null)
+      return item;
+    const response = await this.stream(url, method, [request], options, operation);
+    const onEnded = () => response.trailer && options.onTrailer?.(response.trailer);
+    const stream = new SingleStream(response.header, response.message, operation, onEnded);
+    return { stream, first: await stream.next() };
   }
   async connectCall(url, method, request, timeoutMs, options, { what, signal }) {
     let __stack = [];
@@ -4289,6 +4434,21 @@ class AttemptSender {
     } finally {
       __callDispose(__stack, _err, _hasErr);
     }
+  }
+  async #joinFeed(feeds, url, method, request, operation) {
+    const bytes = codecOf(method).request.serialize(request).length;
+    const { http, headers } = this.options;
+    const item = itemRequestOf(method, request);
+    while (feeds.carries(url, bytes)) {
+      const authorization = await operation.race(this.options.authorization());
+      if (!feeds.carries(url, bytes))
+        break;
+      const stream = feeds.add({ url, http, headers }, authorization, item, bytes, operation);
+      const first = await stream.next();
+      if (first !== "reopen")
+        return { stream, first };
+    }
+    return null;
   }
   async #openWatch(url, method, request, signal, headers, options) {
     const http = withIdleTimeout(this.options.http, this.clock, options.idleMs);
@@ -4356,13 +4516,19 @@ class NodeAddresses {
   urls;
   #current = 0;
   byNode = new Map;
+  #causes = new WeakSet;
   constructor(urls) {
     this.urls = urls;
   }
   get current() {
     return this.urls[this.#current];
   }
-  leave(url) {
+  leave(url, cause) {
+    if (cause !== undefined) {
+      if (this.#causes.has(cause))
+        return;
+      this.#causes.add(cause);
+    }
     if (url === this.current)
       this.#current = (this.#current + 1) % this.urls.length;
   }
@@ -4371,34 +4537,6 @@ class NodeAddresses {
     if (index >= 0)
       this.#current = index;
   }
-}
-
-// src/client/transport/older-releases.ts
-import { isMessage } from "@bufbuild/protobuf";
-
-// src/portable/version-text.ts
-function versionOf({ id, timestamp }) {
-  return id === NO_APPEND_ID ? `-@${timestamp}` : id;
-}
-
-// src/client/transport/older-releases.ts
-function fillVersions(response) {
-  for (const each of versionsIn(response))
-    each.version ||= versionOf({ id: each.id, timestamp: microsOf(each.timestamp) });
-}
-function versionsIn(response) {
-  if (isMessage(response, PutResponseSchema))
-    return [response];
-  if (isMessage(response, GetResponseSchema))
-    return response.entries;
-  return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
-}
-function attemptError(error, request, url) {
-  const { ifVersion } = request ?? {};
-  if (error.current !== NO_APPEND_ID || !ifVersion?.startsWith(`${NO_APPEND_ID}@`))
-    return error;
-  const problem = `put: ${url} is of an older release, which cannot compare versions of noAppend puts`;
-  return new HedgerowError("not_supported", `${problem}: update the node`);
 }
 
 // src/client/transport/pages.ts
@@ -4429,6 +4567,90 @@ async function wholeHistory(request, send) {
       whole.entries.push(entry);
   delete whole.nextPageToken;
   return whole;
+}
+
+// src/client/transport/position-reads.ts
+var MAX_READS = 256;
+var MAX_LONE_READS = 4;
+var NEEDS_TURN = "Get: the read must wait for its turn";
+
+class PositionReads {
+  options;
+  #all;
+  #lone;
+  #firstReader;
+  #loneReads = 0;
+  #successes = 0;
+  #outage = null;
+  constructor(options) {
+    this.options = options;
+    const { clock, reader, readerWith } = options;
+    const { signal } = new AbortController;
+    this.#all = new CallLimiter(clock, signal, { ...CALL_BOUNDS, running: MAX_READS });
+    this.#lone = new CallLimiter(clock, signal, { ...CALL_BOUNDS, running: MAX_LONE_READS });
+    this.#firstReader = readerWith?.((http) => this.#limitGets(http)) ?? reader;
+  }
+  readNewest(key, callNow) {
+    return this.#inTurn(this.#all, callNow(), async () => {
+      const newest = await this.#read(key, 1n, callNow);
+      return newest[0]?.id === NO_APPEND_ID ? await this.#read(key, 2n, callNow) : newest;
+    });
+  }
+  async #read(key, limit, callNow) {
+    try {
+      return await this.#call(this.#firstReader, key, limit, callNow());
+    } catch (error) {
+      if (!HedgerowError.is(error, "canceled") || error.message !== NEEDS_TURN)
+        throw error;
+    }
+    return await this.#alone(callNow(), () => this.#call(this.options.reader, key, limit, callNow()));
+  }
+  async #call(reader, key, limit, call) {
+    const successes = this.#successes;
+    try {
+      const { entries } = await reader.get({ key, limit }, call);
+      this.#successes++;
+      return entries;
+    } catch (error) {
+      const isOutage = call.timeoutMs === undefined && this.#successes === successes;
+      if (isOutage && HedgerowError.is(error) && mayRepeat(error, "read"))
+        this.#outage = error;
+      throw error;
+    }
+  }
+  #limitGets(http) {
+    return async (request, isStreamed) => {
+      if (!request.url.endsWith("/Get"))
+        return await http(request, isStreamed);
+      if (this.#loneReads >= MAX_LONE_READS)
+        throw new HedgerowError("canceled", NEEDS_TURN);
+      return await this.#alone({}, async () => {
+        const response = await http(request, isStreamed);
+        return { ...response, body: onlyChunk(await bytesOf(response.body)) };
+      });
+    };
+  }
+  async #alone(call, work) {
+    this.#loneReads++;
+    try {
+      return await this.#inTurn(this.#lone, call, work);
+    } finally {
+      this.#loneReads--;
+    }
+  }
+  async #inTurn(limiter, call, work) {
+    let __stack = [];
+    try {
+      const earlier = this.#outage;
+      const start = () => this.#outage === earlier ? work() : Promise.reject(this.#outage);
+      const turn = __using(__stack, new Operation(this.options.clock, "Get", call, Infinity), 0);
+      return await limiter.run(turn, 0, start, inCurrentContext);
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
 }
 
 // src/client/transport/retrier.ts
@@ -4498,7 +4720,7 @@ class SharedAttempt {
     if (outcome.case === "response")
       this.#respond(outcome.value, header);
     else if (outcome.case === "error")
-      this.fail(errorOf(outcome.value));
+      this.fail(errorFromDetail(outcome.value));
     else if (outcome.case === "sendAlone" && outcome.value)
       this.sendAlone();
     else
@@ -4552,7 +4774,11 @@ class SharedAttempt {
 function withAuthorization(connection, authorization) {
   return { ...connection, headers: async () => headersWith(authorization) };
 }
-function errorOf({ status, message, detail }) {
+function errorFromDetail({
+  status,
+  message,
+  detail
+}) {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
   return fromConnectError(new ConnectError5(message, status, undefined, details));
 }
@@ -4579,11 +4805,12 @@ class Retrier {
     this.addresses = addresses;
     this.sender = sender;
   }
-  async run(operation, send, { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity }) {
+  async run(operation, send, rules) {
+    const { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity } = rules;
     const { clock } = this.runtime;
     let hadUnknownOutcome = false;
-    for (let attempt = 0;; attempt++) {
-      const url = this.addresses.current;
+    let url = rules.firstUrl ?? this.addresses.current;
+    for (let attempt = 0;; attempt++, url = this.addresses.current) {
       const began = clock.now();
       try {
         const { ended } = operation;
@@ -4598,10 +4825,11 @@ class Retrier {
         if (operation.deadline === Infinity && isRecovered)
           attempt = 0;
         const pauseMs = this.#pauseMs(attempt, error);
-        const isOver = !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
+        const isLate = clock.now() + pauseMs >= (rules.retryUntil ?? Infinity);
+        const isOver = isLate || !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
         if (isOver || !mayRepeat(error, idempotency)) {
           if (error.code === "timeout" || error.code === "stopped")
-            this.addresses.leave(url);
+            this.addresses.leave(url, error);
           if (hasEffect && isSent && operation.ended !== null)
             throw interruptedError(operation.what, error);
           throw hadUnknownOutcome ? errorAfterUnknownOutcome(error, request) : error;
@@ -4634,8 +4862,9 @@ class Retrier {
       return retryDelayMs;
     return Math.max(retryDelayMs, backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest));
   }
-  async #switchNode(url, { leader }, operation) {
-    this.addresses.leave(url);
+  async #switchNode(url, error, operation) {
+    const { leader } = error;
+    this.addresses.leave(url, error);
     if (leader === undefined || leader.released || this.addresses.urls.length === 1)
       return;
     const { byNode } = this.addresses;
@@ -4665,6 +4894,8 @@ function waitMsOf(request) {
 
 // src/client/transport/sharing/sent-batch.ts
 import { create as create5 } from "@bufbuild/protobuf";
+
+// src/client/transport/sharing/refusals.ts
 import { Code as Code6, ConnectError as ConnectError6 } from "@connectrpc/connect";
 var REFUSALS = [
   "not_supported",
@@ -4674,7 +4905,22 @@ var REFUSALS = [
   "invalid_argument"
 ];
 var GATEWAY_REFUSALS = new Set([Code6.Unimplemented, Code6.PermissionDenied]);
+function isRefusalInStream(thrown, error) {
+  if (isFromNode(thrown))
+    return HedgerowError.is(error, ...REFUSALS);
+  return thrown instanceof ConnectError6 && GATEWAY_REFUSALS.has(thrown.code);
+}
+function isFromNode(thrown) {
+  return thrown instanceof ConnectError6 && thrown.details.length > 0;
+}
+function isRefusingStatus(status) {
+  return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
+}
+function isPageStatus(status) {
+  return status === 200 || status === 500;
+}
 
+// src/client/transport/sharing/sent-batch.ts
 class SentBatch {
   options;
   calls;
@@ -4743,7 +4989,7 @@ class SentBatch {
     const isRefused = this.#isRefusal(thrown, error);
     const mayHaveStarted = this.#status === 200 && (this.#received === "results" || !isFromNode(thrown));
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
-    const isPage = this.#received === "no stream" && (this.#status === 200 || this.#status === 500);
+    const isPage = this.#received === "no stream" && isPageStatus(this.#status);
     if (isRefused || isPage)
       this.options.onRefused();
     for (const [index, call] of this.#open) {
@@ -4757,18 +5003,8 @@ class SentBatch {
   #isRefusal(thrown, error) {
     if (this.#received === "no stream")
       return isRefusingStatus(this.#status);
-    if (this.#received === "results")
-      return false;
-    if (isFromNode(thrown))
-      return HedgerowError.is(error, ...REFUSALS);
-    return thrown instanceof ConnectError6 && GATEWAY_REFUSALS.has(thrown.code);
+    return this.#received === "stream" && isRefusalInStream(thrown, error);
   }
-}
-function isFromNode(thrown) {
-  return thrown instanceof ConnectError6 && thrown.details.length > 0;
-}
-function isRefusingStatus(status) {
-  return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
 }
 function shortStreamError() {
   return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
@@ -4917,6 +5153,69 @@ class SharedRequests {
   }
 }
 
+// src/client/transport/watch-opener.ts
+import {
+  create as create6
+} from "@bufbuild/protobuf";
+class WatchOpener {
+  options;
+  constructor(options) {
+    this.options = options;
+  }
+  async open(method, given, options, rules) {
+    let __stack = [];
+    try {
+      const { clock, graceMs, shutdown, retrier, sender } = this.options;
+      const { signal, timeoutMs = Infinity } = options;
+      const begin = (ms) => new Operation(clock, method.name, { signal }, ms, shutdown);
+      const opening = __using(__stack, begin(Math.min(timeoutMs, rules.timeoutMs ?? Infinity) + graceMs), 0);
+      const deadline = clock.now() + timeoutMs + graceMs;
+      const request = create6(method.input, given);
+      let lastUrl = "";
+      const attempt = async (url, attemptMs) => {
+        lastUrl = url;
+        const operation = begin(deadline - clock.now());
+        const giveUp = () => operation.cancel(silenceError(method.name, attemptMs));
+        const isTimed = rules.timeoutMs !== undefined && attemptMs < Infinity;
+        const timer = isTimed ? clock.schedule(attemptMs, giveUp) : null;
+        try {
+          return {
+            url,
+            operation,
+            ...await sender.watch(url, method, request, options, operation)
+          };
+        } catch (thrown) {
+          const error = operation.ended ?? failureOf(thrown);
+          operation.cancel(error);
+          throw rules.attemptError?.(error) ?? error;
+        } finally {
+          timer?.cancel();
+        }
+      };
+      const retries = retrier.retriesOf(opening, rules.retries);
+      try {
+        const firstUrl = rules.url;
+        return await retrier.run(opening, attempt, { idempotency: "read", retries, firstUrl });
+      } catch (thrown) {
+        throw this.handleFailure({ url: lastUrl, operation: opening }, thrown);
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  handleFailure({ url, operation }, thrown) {
+    const error = operation.ended ?? failureOf(thrown);
+    if (mayRepeat(error, "read"))
+      this.options.addresses.leave(url, error);
+    return error;
+  }
+}
+function silenceError(what, ms) {
+  return new HedgerowError("timeout", `${what}: not done within ${Math.round(ms)} ms`);
+}
+
 // src/client/transport/calls.ts
 var MAX_WRITE_ATTEMPT_MS = 15000;
 var MAX_VALID_TIMES = 3;
@@ -4936,38 +5235,82 @@ class Calls {
   options;
   runtime;
   shutdown;
-  logTime;
-  shared;
+  watches;
+  #shared;
   #addresses;
   #limiters;
+  #positionReads = null;
   #sender;
   #retrier;
-  constructor(options, runtime, shutdown, addresses = new NodeAddresses(options.urls), logTime = new LogTime(webRuntime().clock), shared = new SharedRequests(runtime.clock, shutdown)) {
+  constructor(options, runtime, shutdown, {
+    addresses = new NodeAddresses(options.urls),
+    logTime = new LogTime(webRuntime().clock),
+    requests = new SharedRequests(runtime.clock, shutdown),
+    feeds = null
+  } = {}) {
     this.options = options;
     this.runtime = runtime;
     this.shutdown = shutdown;
-    this.logTime = logTime;
-    this.shared = shared;
+    const { clock } = runtime;
+    this.#shared = { addresses, logTime, requests, feeds };
     this.#addresses = addresses;
     const { signal } = new AbortController;
-    this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]));
-    this.#sender = new AttemptSender(options, runtime.clock, shared, shutdown);
-    this.#retrier = new Retrier(options, runtime, addresses, this.#sender);
+    this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(clock, signal)]));
+    const sender = new AttemptSender(options, clock, requests, feeds, shutdown);
+    const retrier = new Retrier(options, runtime, addresses, sender);
+    this.#sender = sender;
+    this.#retrier = retrier;
+    const { graceMs } = options;
+    this.watches = new WatchOpener({ clock, graceMs, shutdown, addresses, retrier, sender });
   }
   get currentUrl() {
     return this.#addresses.current;
   }
   with(changed) {
-    const addresses = changed.urls === undefined ? this.#addresses : undefined;
-    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses, this.logTime, this.shared);
+    const addresses = changed.urls === undefined ? this.#addresses : new NodeAddresses(changed.urls);
+    const shared = { ...this.#shared, addresses };
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, shared);
   }
   unary(method, given, options) {
-    const request = this.#withId(method, create6(method.input, given));
+    const request = this.#withId(method, create7(method.input, given));
     return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
   get(given, options) {
-    const request = create6(GetRequestSchema, given);
+    const request = create7(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
+  }
+  get positionReads() {
+    const { http, shareRequests } = this.options;
+    this.#positionReads ??= new PositionReads({
+      clock: this.runtime.clock,
+      reader: this,
+      readerWith: shareRequests ? (wrap) => this.with({ http: wrap(http) }) : null
+    });
+    return this.#positionReads;
+  }
+  async publish(requestOf, retryUntil) {
+    let __stack = [];
+    try {
+      const { publish } = HedgerowService.method;
+      const operation = __using(__stack, this.#begin("publish", {}, Infinity), 0);
+      const attempt = async (url) => {
+        const request = requestOf();
+        try {
+          await this.#attempt(url, publish, request, this.options.timeoutMs, {}, operation);
+        } catch (thrown) {
+          const error = failureOf(thrown);
+          if (isOutcomeUnknownToClient(error))
+            this.#addresses.leave(url, error);
+          throw error;
+        }
+      };
+      const rules = { idempotency: "at most once", retries: Infinity, hasEffect: true };
+      await this.#retrier.run(operation, attempt, { ...rules, retryUntil });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
   }
   async #call(method, options, make, isLimited = true) {
     let __stack = [];
@@ -5018,41 +5361,34 @@ class Calls {
     if (request.validUntil !== undefined)
       return await this.#send(method, request, options, operation);
     for (let times = 1;; times++) {
-      const micros = this.logTime.validUntil() ?? await this.#fetchValidUntil(options, operation);
+      const micros = this.#shared.logTime.validUntil() ?? await this.#fetchValidUntil(options, operation);
       const validUntil = micros === null ? undefined : timestampOf(micros);
       try {
         const response = await this.#send(method, { ...request, validUntil }, options, operation);
-        this.logTime.update(microsOf(response.timestamp));
+        this.#shared.logTime.update(microsOf(response.timestamp));
         return response;
       } catch (error) {
         if (!HedgerowError.is(error, "expired") || times === MAX_VALID_TIMES)
           throw error;
-        this.logTime.forget();
+        this.#shared.logTime.forget();
       }
     }
   }
   async #fetchValidUntil({ headers }, operation) {
     const { status } = HedgerowService.method;
-    const request = create6(status.input, { askLogTime: true });
+    const request = create7(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
-      this.logTime.update(microsOf(logTime));
+      this.#shared.logTime.update(microsOf(logTime));
     } catch (error) {
       if (mayRepeat(failureOf(error), "read"))
         throw error;
     }
-    return this.logTime.validUntil();
+    return this.#shared.logTime.validUntil();
   }
   async #send(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
-    const call = async (url, timeoutMs) => {
-      const response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
-      if (response.header.get("connection") === "close")
-        this.#addresses.leave(url);
-      checkAcknowledgement(response.message);
-      fillVersions(response.message);
-      return response;
-    };
+    const call = (url, timeoutMs) => this.#attempt(url, method, request, timeoutMs, options, operation);
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
@@ -5062,6 +5398,14 @@ class Calls {
     if (response.trailer)
       options.onTrailer?.(response.trailer);
     return response.message;
+  }
+  async #attempt(url, method, request, timeoutMs, options, operation) {
+    const response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
+    if (response.header.get("connection") === "close")
+      this.#addresses.leave(url);
+    checkAcknowledgement(response.message);
+    fillVersions(response.message);
+    return response;
   }
   #begin(what, options, defaultMs) {
     const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
@@ -5078,32 +5422,51 @@ function isFromHandler(request) {
 
 // src/client/transport/resumed-stream.ts
 var REOPEN_PAUSE_MS = 50;
-function resumedStream(calls, clock, stream, options) {
-  const state = { isEstablished: stream.isEstablished ?? false };
-  return reopenedWhenRefused(clock, () => streamAcrossNodes(calls, clock, stream, state, options));
-}
-async function* streamAcrossNodes(calls, clock, { method, request, failureIn, deadline }, state, options) {
-  for (let retries = state.isEstablished ? Infinity : undefined;; retries = Infinity) {
-    const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
-    const responses = calls.stream(method, [request()], call, retries);
-    let hasResponded = false;
+async function* resumedStream(calls, clock, watch, options) {
+  const { method, request, failureIn, deadline, firstResponseMs, attemptError } = watch;
+  let { isEstablished = false } = watch;
+  let refusals = 0;
+  let url;
+  for (;; ) {
+    let opened = null;
+    let pauseMs = 0;
     try {
-      for await (const response of responses) {
-        hasResponded = true;
-        state.isEstablished = true;
+      const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
+      const retries = isEstablished ? Infinity : undefined;
+      const timeoutMs = isEstablished ? undefined : firstResponseMs;
+      const rules = { retries, timeoutMs, url, attemptError };
+      opened = await calls.watches.open(method, request(), call, rules);
+      const { stream } = opened;
+      options.onHeader?.(stream.header);
+      options.onStream?.(stream);
+      for (let response = opened.first;response !== "reopen"; response = await stream.next()) {
+        if (response === "ended" && isEstablished && watch.endError)
+          throw watch.endError();
+        if (response === "ended")
+          return;
+        isEstablished = true;
+        refusals = 0;
         yield response;
         const failure = failureIn?.(response);
         if (failure)
-          await responses.throw(failure);
+          throw failure;
       }
-      return;
-    } catch (error) {
-      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "read"))
+      url = opened.url;
+    } catch (thrown) {
+      url = undefined;
+      const error = opened ? calls.watches.handleFailure(opened, thrown) : HedgerowError.from(thrown);
+      const isLikeRead = !isEstablished && firstResponseMs !== undefined;
+      if (opened !== null && mayRepeat(error, "read") && clock.now() < deadline)
+        pauseMs = REOPEN_PAUSE_MS;
+      else if (error.code === "unauthenticated" && !isLikeRead && refusals++ < MAX_REOPENINGS)
+        pauseMs = REFUSED_PAUSE_MS;
+      else
         throw error;
-      if (clock.now() >= deadline)
-        throw error;
+    } finally {
+      opened?.stream.close();
     }
-    await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {});
+    if (pauseMs > 0)
+      await sleep(clock, pauseMs, options.signal).catch(() => {});
   }
 }
 var MAX_REOPENINGS = 3;
@@ -5124,17 +5487,66 @@ async function* reopenedWhenRefused(clock, open) {
   }
 }
 
+// src/client/transport/subscribe.ts
+import { create as create8 } from "@bufbuild/protobuf";
+async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...options }, confirmationMs, onOutage) {
+  const { topic, heartbeats } = create8(SubscribeRequestSchema, given);
+  let state = "unconfirmed";
+  let interruptedAt = 0;
+  const request = () => {
+    if (state === "confirmed") {
+      state = "interrupted";
+      interruptedAt = clock.now();
+    }
+    return { topic, heartbeats: true };
+  };
+  const attemptError = (error) => {
+    if (state === "interrupted" && isOutage(error))
+      onOutage?.(error, clock.now() - interruptedAt);
+    if (!lacksTopics(error))
+      return error;
+    const cause = olderReleaseError(error);
+    return state === "unconfirmed" ? cause : new HedgerowError("unavailable", cause.message, { cause });
+  };
+  const stream = {
+    method: HedgerowService.method.subscribe,
+    request,
+    deadline: clock.now() + timeoutMs,
+    firstResponseMs: confirmationMs,
+    attemptError,
+    endError: () => new HedgerowError("unavailable", "subscribe: the stream has ended: subscribe again")
+  };
+  for await (const response of resumedStream(calls, clock, stream, options)) {
+    const previous = state;
+    state = "confirmed";
+    if (previous === "interrupted")
+      yield { ...response, gap: true };
+    else if (previous === "unconfirmed" || heartbeats || response.gap || response.data.length > 0)
+      yield response;
+  }
+}
+function isOutage(error) {
+  return error.code !== "overloaded" && mayRepeat(error, "read");
+}
+function lacksTopics({ code, message }) {
+  return code === "not_supported" || code === "forbidden" && message.includes("HedgerowService/Subscribe ");
+}
+function olderReleaseError(cause) {
+  const message = "subscribe: the node has no topics: update the nodes to 0.6.0 or later";
+  return new HedgerowError("not_supported", message, { cause });
+}
+
 // src/client/transport/watch-log.ts
-import { create as create7 } from "@bufbuild/protobuf";
+import { create as create9 } from "@bufbuild/protobuf";
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { key, fromId } = create7(WatchLogRequestSchema, given);
+  const { key, fromId } = create9(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
-  const readNewest = async () => {
+  const callNow = () => {
     const { signal, headers } = options;
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
-    const call = { ...limit, ...signal && { signal }, ...headers && { headers } };
-    return (await calls.get({ key, limit: 2n }, call)).entries;
+    return { ...limit, ...signal && { signal }, ...headers && { headers } };
   };
+  const readNewest = () => calls.positionReads.readNewest(key, callNow);
   const position = new WatchPosition(fromId ?? "");
   if (fromId === undefined)
     position.begin(await readNewest());
@@ -5199,9 +5611,9 @@ function compare(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-import { create as create8 } from "@bufbuild/protobuf";
+import { create as create10 } from "@bufbuild/protobuf";
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = create8(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = create10(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -5220,13 +5632,13 @@ async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...opti
     collected = collected.length === 0 ? response.entries : collected.concat(response.entries);
     if (response.partial)
       continue;
-    response.entries = collected;
+    const batch = collected === response.entries ? response : { ...response, entries: collected };
     const state = stateOf(response);
     const hasChanged = collected.length > 0 || last === null || !isSameState(state, last);
     collected = [];
     last = state;
     if (hasChanged || heartbeats || timed)
-      yield response;
+      yield batch;
   }
 }
 function stateOf({ cursor, synced, outage }) {
@@ -5396,6 +5808,8 @@ function functionOf(calls, clock, method) {
       return watchLog(calls, clock, request, options);
     if (method === HedgerowService.method.watchPrefix)
       return watchPrefix(calls, clock, request, options);
+    if (method === HedgerowService.method.subscribe)
+      return subscribe(calls, clock, request, options);
     if (method === HedgerowService.method.watchMembers) {
       const { watchMembers } = HedgerowService.method;
       return reopenedWhenRefused(clock, () => calls.stream(watchMembers, [request], options));
@@ -5452,8 +5866,1122 @@ async function onlyOne(messages) {
   throw new HedgerowError("outcome_unknown", "the stream ended without a reply: check whether the call took effect");
 }
 
+// src/client/transport/feed/client-feed.ts
+import { create as create12 } from "@bufbuild/protobuf";
+
+// src/client/transport/stream-freshness.ts
+import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+
+// src/concurrency/callback-queue.ts
+class CallbackQueue {
+  #last = null;
+  run(call) {
+    const ended = (this.#last?.then(call) ?? call()).then(() => {
+      if (this.#last === ended)
+        this.#last = null;
+    });
+    this.#last = ended;
+    return ended;
+  }
+}
+
+// src/portable/mirror-callbacks.ts
+class MirrorCallbacks {
+  options;
+  logError;
+  closed;
+  #waiting = new Map;
+  #isNotifying = false;
+  #reports = new CallbackQueue;
+  constructor(options, logError, closed) {
+    this.options = options;
+    this.logError = logError;
+    this.closed = closed;
+  }
+  notify(changes) {
+    if (this.options.onChange === undefined)
+      return;
+    for (const change of changes) {
+      const { key, previous } = this.#waiting.get(change.key) ?? change;
+      if (previous === undefined && change.entry === undefined)
+        this.#waiting.delete(key);
+      else
+        this.#waiting.set(key, { key, entry: change.entry, previous });
+    }
+    if (!this.#isNotifying)
+      this.#notifyWaiting();
+  }
+  report(error) {
+    if (error.code !== "stopped")
+      this.logError(error);
+    return this.#reports.run(async () => {
+      try {
+        await this.options.onError?.(error);
+      } catch (thrown) {
+        this.logError(callbackError("onError", thrown));
+      }
+    });
+  }
+  async #notifyWaiting() {
+    this.#isNotifying = true;
+    while (this.#waiting.size > 0 && !this.closed.aborted) {
+      const changes = [...this.#waiting.values()];
+      this.#waiting.clear();
+      try {
+        await this.options.onChange?.(changes);
+      } catch (error) {
+        await this.report(callbackError("onChange", error));
+      }
+    }
+    this.#isNotifying = false;
+  }
+}
+function callbackError(name, cause) {
+  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${messageOf(cause)}`, {
+    cause
+  });
+}
+
+// src/portable/mirror.ts
+var MAX_LAG_MS = 5000;
+var SYNC_TIMEOUT_MS = 30000;
+var PAUSE_MS5 = { first: 100, longest: 5000 };
+async function openMirror(source, options = {}) {
+  const { background, timeoutMs, signal } = options;
+  if (background)
+    refuseWait("mirror", { timeoutMs, signal });
+  const mirror = new WatchMirror(source, options);
+  return background ? mirror.openInBackground() : await mirror.open();
+}
+function logMirrorError(logger, prefix, error) {
+  const { stack } = thrownFields(error.code === "handler_failed" ? error.cause : null);
+  logger.warn("a mirror has failed", { prefix, ...errorFields(error), ...stack && { stack } });
+}
+
+class WatchMirror {
+  source;
+  options;
+  #entries = new Map;
+  #pending = new Map;
+  #isSnapshot = true;
+  #cursor;
+  #freshUntil = Infinity;
+  #lagTimer = null;
+  #error = null;
+  #failures = new Set;
+  #opening = null;
+  #closed = new AbortController;
+  #callbacks;
+  #following = Promise.resolve();
+  constructor(source, options) {
+    this.source = source;
+    this.options = options;
+    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
+  }
+  async open() {
+    let __stack = [];
+    try {
+      const { clock } = this.source.runtime;
+      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
+      this.#opening = promiseWithResolvers();
+      this.#following = this.#follow();
+      try {
+        await operation.race(this.#opening.promise);
+        return this;
+      } catch (error) {
+        const cause = this.#error;
+        await this.close();
+        if (cause === null || !HedgerowError.is(error, "timeout"))
+          throw error;
+        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  openInBackground() {
+    this.#error = new HedgerowError("unavailable", "mirror: no copy has arrived yet: wait until it is synced");
+    this.#following = this.#follow();
+    return this;
+  }
+  get synced() {
+    return !this.#closed.signal.aborted && this.error === null;
+  }
+  get error() {
+    if (this.#error !== null || this.#freshUntil === Infinity)
+      return this.#error;
+    return this.source.runtime.clock.now() < this.#freshUntil ? null : lagError();
+  }
+  close() {
+    this.#closed.abort();
+    this.#setFreshUntil(Infinity);
+    this.#error = null;
+    return this.#following;
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  get size() {
+    return this.#entries.size;
+  }
+  get(key) {
+    return this.#entries.get(key);
+  }
+  has(key) {
+    return this.#entries.has(key);
+  }
+  keys() {
+    return this.#entries.keys();
+  }
+  values() {
+    return this.#entries.values();
+  }
+  entries() {
+    return this.#entries.entries();
+  }
+  [Symbol.iterator]() {
+    return this.#entries.entries();
+  }
+  forEach(visit, self) {
+    for (const [key, entry] of this.#entries)
+      visit.call(self, entry, key, this);
+  }
+  async #follow() {
+    const { clock, random } = this.source.runtime;
+    const { signal } = this.#closed;
+    const onOutage = (error) => this.#fail(error);
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
+          if (signal.aborted)
+            return;
+          this.#receive(batch);
+          if (batch.synced)
+            failures = 0;
+        }
+      } catch (error) {
+        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
+          return;
+      }
+      const pauseMs = backoffMs(random, failures, PAUSE_MS5.first, PAUSE_MS5.longest);
+      const ended = anySignal(signal, this.source.shutdown);
+      await sleep(clock, pauseMs, ended.signal).catch(() => {});
+      ended.leave();
+    }
+  }
+  #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
+    for (const entry of entries) {
+      if (entry.deleted && !this.#entries.has(entry.key))
+        this.#pending.delete(entry.key);
+      else
+        this.#pending.set(entry.key, entry);
+    }
+    this.#cursor = cursor;
+    if (error !== undefined)
+      this.#fail(error);
+    const now = this.source.runtime.clock.now();
+    if (!synced) {
+      if (this.#error === null && this.#opening === null && now + MAX_LAG_MS < this.#freshUntil)
+        this.#setFreshUntil(now + MAX_LAG_MS);
+      return;
+    }
+    const changes = this.#applyPending();
+    if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
+      this.#error = null;
+      this.#failures.clear();
+      this.#setFreshUntil(freshUntil);
+    }
+    if (this.#opening !== null)
+      this.#opening.resolve();
+    else
+      this.#callbacks.notify(changes);
+    this.#opening = null;
+  }
+  #setFreshUntil(time) {
+    const { clock } = this.source.runtime;
+    this.#freshUntil = time;
+    this.#lagTimer?.cancel();
+    if (time === Infinity)
+      return;
+    this.#lagTimer = clock.schedule(Math.max(0, time - clock.now()), () => this.#fail(lagError()));
+  }
+  #applyPending() {
+    const changes = [];
+    const apply = (key, entry) => {
+      const previous = this.#entries.get(key);
+      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
+        return;
+      if (entry === undefined)
+        this.#entries.delete(key);
+      else
+        this.#entries.set(key, entry);
+      changes.push({ key, entry, previous });
+    };
+    if (this.#isSnapshot) {
+      for (const key of this.#entries.keys())
+        if (!this.#pending.has(key))
+          apply(key, undefined);
+    }
+    for (const [key, entry] of this.#pending)
+      apply(key, entry.deleted ? undefined : entry);
+    this.#pending.clear();
+    this.#isSnapshot = false;
+    return changes;
+  }
+  #recover(error) {
+    this.#fail(error);
+    if (error.code === "expired") {
+      this.#cursor = undefined;
+      this.#pending.clear();
+      this.#isSnapshot = true;
+      return true;
+    }
+    this.#opening?.reject(error);
+    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown.aborted;
+  }
+  #fail(error) {
+    this.#setFreshUntil(Infinity);
+    this.#error = error;
+    if (this.#failures.has(error.code))
+      return;
+    this.#failures.add(error.code);
+    if (this.#opening === null)
+      this.#callbacks.report(error);
+    else if (error.code === "overloaded")
+      this.source.logError(error);
+  }
+}
+function lagError() {
+  const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1000} s old`;
+  const fix = "check the node, the network and this process's event loop, or write less to the prefix";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
+}
+
+// src/client/transport/stream-freshness.ts
+var UNTIMED_MS = 11000;
+var MAX_CLOCK_RATE = 1.01;
+var MAX_BASELINE_AGE_MS = 1e5;
+
+class StreamFreshness {
+  clock;
+  backlogMs = 0;
+  #last = null;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  begin() {
+    this.#last = { elapsedMs: 0, sentAt: this.clock.now() };
+  }
+  restart() {
+    this.#last = null;
+  }
+  freshUntil(elapsed) {
+    const now = this.clock.now();
+    if (elapsed === undefined)
+      return now + UNTIMED_MS;
+    const elapsedMs = durationMs6(elapsed);
+    const last = this.#last;
+    const sinceMs = last === null ? Infinity : elapsedMs - last.elapsedMs;
+    const latest = sinceMs > MAX_BASELINE_AGE_MS ? now - this.backlogMs : now;
+    const sentAt = Math.min(latest, (last?.sentAt ?? now) + sinceMs * MAX_CLOCK_RATE);
+    this.#last = { elapsedMs, sentAt };
+    return sentAt + MAX_LAG_MS;
+  }
+}
+
+// src/client/transport/feed/feed-requests.ts
+import { create as create11 } from "@bufbuild/protobuf";
+var { watchFeed, changeFeed } = HedgerowService.method;
+
+class FeedRequestFailure {
+  kind;
+  error;
+  constructor(kind, error) {
+    this.kind = kind;
+    this.error = error;
+  }
+}
+async function* readFeed(connection, clock, add, operation, onHeader) {
+  const observer = new StatusObserver(withIdleTimeout(connection.http, clock));
+  let received = "no stream";
+  try {
+    const request = create11(watchFeed.input, { add });
+    const observed = { ...connection, http: observer.http };
+    const { header, body } = await openPlainStream(observed, watchFeed, request, operation.signal);
+    received = "stream";
+    onHeader(header);
+    for await (const frame of messagesOf(body, { parse: parseFrame })) {
+      received = "responses";
+      yield frame;
+    }
+  } catch (thrown) {
+    const error = failureOf(thrown);
+    if (received === "no stream")
+      throw observer.failureWith(error);
+    const isRefused = received === "stream" && isRefusalInStream(thrown, error);
+    throw new FeedRequestFailure(isRefused ? "refused" : "failed", error);
+  }
+}
+async function sendFeedChange(connection, change, attempt) {
+  const observer = new StatusObserver(connection.http);
+  try {
+    const request = codecOf(changeFeed).request.serialize(create11(changeFeed.input, change));
+    await plainCall({ ...connection, http: observer.http }, changeFeed, request, attempt);
+  } catch (thrown) {
+    throw observer.failureWith(failureOf(thrown));
+  }
+}
+function parseFrame(bytes) {
+  const own = bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
+  const response = codecOf(watchFeed).response.parse(own);
+  return { response, encodedBytes: bytes.length };
+}
+
+class StatusObserver {
+  send;
+  #status = 0;
+  #isFromNode = false;
+  constructor(send) {
+    this.send = send;
+  }
+  http = async (request, isStreamed) => {
+    const response = await this.send(request, isStreamed);
+    const { status, header } = response;
+    this.#status = status;
+    if (status === 200) {
+      this.#isFromNode = header.get("content-type")?.startsWith("application/proto") === true;
+      return response;
+    }
+    const body = await bytesOf(response.body);
+    this.#isFromNode = nodeErrorFrom(header, body) !== null;
+    return { ...response, body: onlyChunk(body) };
+  };
+  failureWith(error) {
+    const status = this.#status;
+    if (isRefusingStatus(status) && !(this.#isFromNode && error.code === "unauthenticated"))
+      return new FeedRequestFailure("refused", error);
+    const isPage = isPageStatus(status) && !this.#isFromNode;
+    return new FeedRequestFailure(isPage ? "page" : "failed", error);
+  }
+}
+
+// src/client/transport/feed/item-stream.ts
+class ItemStream {
+  feed;
+  wire;
+  maxUnreadBytes;
+  operation;
+  addedAt = null;
+  #unread = [];
+  #unreadBytes = 0;
+  #consumer = null;
+  #end = null;
+  constructor(feed, wire, maxUnreadBytes, operation) {
+    this.feed = feed;
+    this.wire = wire;
+    this.maxUnreadBytes = maxUnreadBytes;
+    this.operation = operation;
+  }
+  get header() {
+    return this.feed.header;
+  }
+  get freshness() {
+    return this.feed.freshness;
+  }
+  get oldestUnread() {
+    return this.#unread[0];
+  }
+  next() {
+    const response = this.#unread.shift();
+    if (response !== undefined) {
+      this.#unreadBytes -= response.bytes;
+      this.feed.unread.release(response);
+      return response.message;
+    }
+    if (this.#end !== null)
+      return this.#end === "reopen" ? "reopen" : Promise.reject(this.#end);
+    this.#consumer = promiseWithResolvers();
+    return this.#consumer.promise;
+  }
+  receive(response, isPartial) {
+    const consumer = this.#consumer;
+    if (consumer !== null) {
+      this.#consumer = null;
+      consumer.resolve(response.message);
+      return;
+    }
+    this.#unread.push(response);
+    this.#unreadBytes += response.bytes;
+    this.feed.unread.hold(response, this);
+    if (this.#unreadBytes > this.maxUnreadBytes && !isPartial)
+      this.end("reopen");
+  }
+  end(end) {
+    if (this.#end !== null)
+      return;
+    this.#end = end;
+    this.feed.remove(this);
+    if (end === "reopen")
+      this.#consumer?.resolve(end);
+    else
+      this.#consumer?.reject(end);
+    this.#consumer = null;
+  }
+  abort(end) {
+    for (const response of this.#unread)
+      this.feed.unread.release(response);
+    this.#unread = [];
+    this.#unreadBytes = 0;
+    this.end(end);
+    this.#end = end;
+  }
+  dropUnread() {
+    this.abort("reopen");
+  }
+  close() {
+    this.abort("reopen");
+    this.operation[disposeSymbol]();
+  }
+}
+
+// src/client/transport/feed/pending-changes.ts
+var MAX_ADDS = 1000;
+var MAX_REMOVALS = 1e4;
+var MAX_CHANGE_BYTES = 256 * 1024;
+var REQUEST_OVERHEAD_BYTES = 1024;
+var ADD_OVERHEAD_BYTES = 16;
+var REMOVAL_BYTES = 5;
+
+class PendingChanges {
+  #adds = new Map;
+  #removals = [];
+  get isEmpty() {
+    return this.#adds.size === 0 && this.#removals.length === 0;
+  }
+  add(item, requestBytes) {
+    this.#adds.set(item.id, { item, bytes: requestBytes + ADD_OVERHEAD_BYTES });
+  }
+  remove(id) {
+    if (!this.#adds.delete(id))
+      this.#removals.push(id);
+  }
+  take() {
+    const remove = this.#removals.splice(0, MAX_REMOVALS);
+    const add = [];
+    let freeBytes = MAX_CHANGE_BYTES - REQUEST_OVERHEAD_BYTES - remove.length * REMOVAL_BYTES;
+    for (const { item, bytes } of this.#adds.values()) {
+      freeBytes -= bytes;
+      if (add.length === MAX_ADDS || freeBytes < 0)
+        break;
+      add.push(item);
+      this.#adds.delete(item.id);
+    }
+    return { add, remove };
+  }
+}
+
+// src/client/transport/feed/unread-responses.ts
+var READER_BYTES = 16;
+
+class UnreadResponse {
+  message;
+  bytes;
+  readers = [];
+  waiting = 0;
+  countedBytes = 0;
+  older = null;
+  newer = null;
+  constructor(message, bytes) {
+    this.message = message;
+    this.bytes = bytes;
+  }
+}
+
+class UnreadResponses {
+  maxBytes;
+  #oldest = null;
+  #newest = null;
+  #bytes = 0;
+  constructor(maxBytes) {
+    this.maxBytes = maxBytes;
+  }
+  hold(response, reader) {
+    const isFirst = response.waiting++ === 0;
+    if (isFirst)
+      this.#append(response);
+    const bytes = READER_BYTES + (isFirst ? response.bytes : 0);
+    response.readers.push(reader);
+    response.countedBytes += bytes;
+    this.#bytes += bytes;
+  }
+  release(response) {
+    if (--response.waiting > 0)
+      return;
+    const { older, newer } = response;
+    if (older === null)
+      this.#oldest = newer;
+    else
+      older.newer = newer;
+    if (newer === null)
+      this.#newest = older;
+    else
+      newer.older = older;
+    this.#bytes -= response.countedBytes;
+  }
+  dropOldest() {
+    while (this.#bytes > this.maxBytes) {
+      const oldest = this.#oldest;
+      for (const reader of oldest.readers)
+        if (reader.oldestUnread === oldest)
+          reader.dropUnread();
+    }
+  }
+  #append(response) {
+    response.older = this.#newest;
+    if (this.#newest === null)
+      this.#oldest = response;
+    else
+      this.#newest.newer = response;
+    this.#newest = response;
+  }
+}
+
+// src/client/transport/feed/client-feed.ts
+var RESPONSE_OVERHEAD_BYTES = 256;
+var MESSAGE_OVERHEAD_BYTES = 64;
+var TURN_BYTES = 256 * 1024;
+var ITEMS_PER_TURN = 500;
+var QUIET_ITEM_MS = 8000;
+var MAX_UNOPENED_ITEMS = 1000;
+var MAX_ITEM_ID = 2 ** 32 - 1;
+
+class ClientFeed {
+  options;
+  header = new Headers;
+  unread;
+  #state = { kind: "opening" };
+  #lastId = 0;
+  #lastOpenedId = 0;
+  #items = new Map;
+  #changes = new PendingChanges;
+  #quiet = new Map;
+  #heartbeatAt = Number.POSITIVE_INFINITY;
+  #stream;
+  #freshness;
+  #hasJumped;
+  constructor(options) {
+    this.options = options;
+    this.unread = options.unread;
+    this.#stream = new Operation(options.clock, "WatchFeed", {}, Infinity);
+    this.#freshness = new StreamFreshness(options.clock);
+    this.#hasJumped = jumpDetector(options.clock);
+    this.#read();
+  }
+  get freshness() {
+    if (this.#hasJumped()) {
+      this.#hasJumped = jumpDetector(this.options.clock);
+      this.#freshness.restart();
+    }
+    return this.#freshness;
+  }
+  add(request, requestBytes, maxUnreadBytes, operation) {
+    const wire = create12(FeedItemSchema, { id: ++this.#lastId, request });
+    const item = new ItemStream(this, wire, maxUnreadBytes, operation);
+    this.#items.set(wire.id, item);
+    this.#changes.add(wire, requestBytes);
+    operation.onEnd((reason) => item.abort(reason));
+    if (wire.id === MAX_ITEM_ID)
+      this.#end("reopen");
+    else
+      this.#changeSoon();
+    return item;
+  }
+  remove(item) {
+    if (!this.#forget(item) || this.#hasEnded)
+      return;
+    this.#changes.remove(item.wire.id);
+    this.#changeSoon();
+  }
+  get #hasEnded() {
+    return this.#state.kind === "ended";
+  }
+  #forget(item) {
+    if (!this.#items.delete(item.wire.id))
+      return false;
+    this.#quiet.delete(item);
+    if (this.#items.size === 0)
+      this.#end("reopen");
+    return true;
+  }
+  async #read() {
+    const { clock, connection, delayMs } = this.options;
+    await (delayMs > 0 ? sleep(clock, delayMs) : null);
+    if (this.#hasEnded)
+      return;
+    const onHeader = (header) => {
+      this.header = header;
+    };
+    const frames = readFeed(connection, clock, this.#changes.take().add, this.#stream, onHeader);
+    try {
+      let turnBytes = 0;
+      for await (const frame of frames) {
+        if (this.#hasEnded)
+          return;
+        turnBytes += this.#receive(frame);
+        const { event, ids } = frame.response;
+        const isHeartbeat = event.case === undefined && ids.length === 0;
+        if (this.#quiet.size > 0) {
+          const until = isHeartbeat ? Infinity : clock.now();
+          if (until >= this.#heartbeatAt)
+            await this.#passHeartbeats(until);
+        }
+        if (turnBytes < TURN_BYTES)
+          continue;
+        turnBytes = 0;
+        await new Promise((resolve) => afterTurn(resolve));
+      }
+      throw new FeedRequestFailure("failed", endedFeedError());
+    } catch (thrown) {
+      this.#fail(this.#state.kind === "opening" ? "opening" : "reading", thrown);
+    }
+  }
+  #receive({ response: { ids, event }, encodedBytes }) {
+    switch (event.case) {
+      case undefined:
+        return 0;
+      case "feed":
+        this.#open(event.value);
+        return 0;
+      case "opened":
+        this.#measureBacklog(ids);
+        this.#expectResponses(this.#itemsOf(ids));
+        return 0;
+      case "failure":
+        this.#endItems(ids, itemError(event.value));
+        return 0;
+      default: {
+        const bytes = encodedBytes - bytesOfIds(ids) + overheadOf(event);
+        this.#deliver(ids, event, bytes);
+        return bytes;
+      }
+    }
+  }
+  #open(id) {
+    if (this.#state.kind !== "opening")
+      return;
+    this.#state = { kind: "idle", id };
+    this.#freshness.begin();
+    this.options.onSuccess("opening");
+    this.#changeSoon();
+  }
+  #itemsOf(ids) {
+    return ids.flatMap((id) => this.#items.get(id) ?? []);
+  }
+  #markAdded(add) {
+    const now = this.options.clock.now();
+    for (const { id } of add) {
+      const item = this.#items.get(id);
+      if (item !== undefined && id - this.#lastOpenedId <= MAX_UNOPENED_ITEMS)
+        item.addedAt = now;
+    }
+  }
+  #measureBacklog(openedIds) {
+    const now = this.options.clock.now();
+    for (const id of openedIds) {
+      this.#lastOpenedId = Math.max(this.#lastOpenedId, id);
+      const item = this.#items.get(id);
+      if (item !== undefined)
+        this.#freshness.backlogMs = now - (item.addedAt ?? now);
+    }
+  }
+  #expectResponses(items) {
+    const heartbeatAt = this.options.clock.now() + QUIET_ITEM_MS;
+    if (this.#quiet.size === 0)
+      this.#heartbeatAt = heartbeatAt;
+    for (const item of items) {
+      const { case: kind, value } = item.wire.request;
+      if (kind === "log" || kind === "prefix" && !value.timed)
+        this.#quiet.set(item, heartbeatAt);
+    }
+  }
+  #deliver(ids, event, bytes) {
+    const response = new UnreadResponse(event.value, bytes);
+    const isPartial = event.case === "prefix" && event.value.partial;
+    for (const id of ids) {
+      const item = this.#items.get(id);
+      if (item?.wire.request.case !== event.case)
+        continue;
+      this.#quiet.delete(item);
+      item.receive(response, isPartial);
+    }
+    this.unread.dropOldest();
+  }
+  async #passHeartbeats(until) {
+    let passed = 0;
+    for (const [item, heartbeatAt] of this.#quiet) {
+      this.#heartbeatAt = heartbeatAt;
+      if (heartbeatAt > until)
+        return;
+      this.#quiet.delete(item);
+      item.receive(new UnreadResponse(heartbeatOf(item.wire), RESPONSE_OVERHEAD_BYTES), false);
+      if (++passed % ITEMS_PER_TURN === 0)
+        await sleep(this.options.clock, 0);
+    }
+  }
+  #endItems(ids, error) {
+    const items = this.#itemsOf(ids);
+    for (const item of items)
+      this.#forget(item);
+    this.#endInTurns(items, error);
+  }
+  #changeSoon() {
+    const state = this.#state;
+    if (state.kind !== "idle" || this.#changes.isEmpty)
+      return;
+    this.#state = { kind: "changing", id: state.id };
+    this.#sendChanges(state.id);
+  }
+  async #sendChanges(id) {
+    const { clock, connection, timeoutMs, onSuccess } = this.options;
+    const { signal } = this.#stream;
+    await null;
+    while (!this.#hasEnded && !this.#changes.isEmpty) {
+      var _hasErr = 0;
+      let __stack = [];
+      try {
+        const attempt = __using(__stack, new Operation(clock, "ChangeFeed", { signal }, timeoutMs), 0);
+        const change = { feed: id, ...this.#changes.take() };
+        try {
+          await sendFeedChange(connection, change, attempt);
+        } catch (thrown) {
+          return this.#fail("changing", thrown);
+        }
+        this.#markAdded(change.add);
+        onSuccess("changing");
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
+      }
+    }
+    if (!this.#hasEnded)
+      this.#state = { kind: "idle", id };
+  }
+  #fail(step, thrown) {
+    if (this.#hasEnded)
+      return;
+    const failure = thrown instanceof FeedRequestFailure ? thrown : new FeedRequestFailure("failed", HedgerowError.from(thrown));
+    this.#end(this.options.onFailure(step, failure, this.#items.size));
+  }
+  async #end(end) {
+    if (this.#hasEnded)
+      return;
+    this.#state = { kind: "ended" };
+    this.#quiet.clear();
+    this.#stream.abandon();
+    this.options.onEnd();
+    await this.#endInTurns([...this.#items.values()], end);
+  }
+  async #endInTurns(items, end) {
+    for (const [index, item] of items.entries()) {
+      if (index > 0 && index % ITEMS_PER_TURN === 0)
+        await sleep(this.options.clock, 0);
+      item.end(end);
+    }
+  }
+}
+function overheadOf({ case: kind, value }) {
+  if (kind === "topic")
+    return RESPONSE_OVERHEAD_BYTES + MESSAGE_OVERHEAD_BYTES * value.data.length;
+  return RESPONSE_OVERHEAD_BYTES * (1 + (kind === "prefix" ? value.entries.length : 1));
+}
+function heartbeatOf({ request }) {
+  return request.case === "prefix" ? create12(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : create12(WatchLogResponseSchema);
+}
+function bytesOfIds(ids) {
+  let bytes = 0;
+  for (const id of ids)
+    bytes += Math.ceil((32 - Math.clz32(id)) / 7);
+  return bytes;
+}
+function itemError({ message, detail }) {
+  const code = detail && isErrorCode(detail.code) ? detail.code : "outcome_unknown";
+  return errorFromDetail({ status: ERROR_CODES[code].connect, message, detail });
+}
+function endedFeedError() {
+  return new HedgerowError("outcome_unknown", "the feed has ended early: check the node");
+}
+
+// src/client/transport/feed/client-feeds.ts
+var UNREAD_BYTES = {
+  watch: 1024 * 1024,
+  subscription: 4 * 1024 * 1024,
+  client: 32 * 1024 * 1024
+};
+var MAX_ITEM_BYTES = 64 * 1024;
+var FEED_REFUSED_MS = 60000;
+var MAX_FAILED_CHANGES = 3;
+var MANY_FAILED_ITEMS = 100;
+var FEED_PAUSE_MS = 100;
+
+class AddressFeeds {
+  open = new Map;
+  singleStreamsUntil = Number.NEGATIVE_INFINITY;
+  failedChanges = 0;
+  failedItems = 0;
+  failedAt = Number.NEGATIVE_INFINITY;
+}
+
+class ClientFeeds {
+  options;
+  #byUrl = new Map;
+  #limits;
+  #unread;
+  constructor(options) {
+    this.options = options;
+    this.#limits = options.limits ?? UNREAD_BYTES;
+    this.#unread = new UnreadResponses(this.#limits.client);
+  }
+  carries(url, requestBytes) {
+    const { singleStreamsUntil } = this.#addressOf(url);
+    return requestBytes <= MAX_ITEM_BYTES && this.options.clock.now() >= singleStreamsUntil;
+  }
+  add(connection, authorization, request, requestBytes, operation) {
+    const { watch, subscription } = this.#limits;
+    const maxUnreadBytes = request.case === "topic" ? subscription : watch;
+    const feed = this.#feedOf(connection, authorization);
+    return feed.add(request, requestBytes, maxUnreadBytes, operation);
+  }
+  #addressOf(url) {
+    const address = this.#byUrl.get(url) ?? new AddressFeeds;
+    this.#byUrl.set(url, address);
+    return address;
+  }
+  #feedOf(connection, authorization) {
+    const { clock, timeoutMs } = this.options;
+    const address = this.#addressOf(connection.url);
+    const open = address.open.get(authorization);
+    if (open !== undefined)
+      return open;
+    const mustPause = address.failedItems >= MANY_FAILED_ITEMS;
+    const feed = new ClientFeed({
+      clock,
+      connection: withAuthorization(connection, authorization),
+      timeoutMs,
+      delayMs: mustPause ? address.failedAt + FEED_PAUSE_MS - clock.now() : 0,
+      unread: this.#unread,
+      onSuccess(step) {
+        address.failedItems = 0;
+        if (step === "changing")
+          address.failedChanges = 0;
+      },
+      onFailure: (step, failure, items) => this.#handleFailure(connection.url, step, failure, items),
+      onEnd: () => void address.open.delete(authorization)
+    });
+    address.open.set(authorization, feed);
+    return feed;
+  }
+  #handleFailure(url, step, { kind, error }, items) {
+    const { clock, logger, addresses } = this.options;
+    const address = this.#addressOf(url);
+    const givesUp = step === "changing" && ++address.failedChanges >= MAX_FAILED_CHANGES;
+    if (step === "changing" && error.code === "unauthenticated" && !givesUp)
+      return "reopen";
+    if (givesUp || kind !== "failed")
+      this.#useSingleStreams(url, error);
+    if (givesUp || kind === "refused")
+      return "reopen";
+    if (mayRepeat(error, "read"))
+      addresses.leave(url, error);
+    if (step === "opening") {
+      address.failedItems += items;
+      address.failedAt = clock.now();
+    } else {
+      const fields = { address: shownUrl(url), items, ...errorFields(error) };
+      logger.info("the feed of watches and subscriptions has broken", fields);
+    }
+    return error;
+  }
+  #useSingleStreams(url, error) {
+    const { clock, logger } = this.options;
+    const address = this.#addressOf(url);
+    address.singleStreamsUntil = clock.now() + FEED_REFUSED_MS;
+    address.failedChanges = 0;
+    const fields = { address: shownUrl(url), ...errorFields(error) };
+    logger.warn("an address does not serve feeds: each watch gets its own stream", fields);
+  }
+}
+
+// src/client/transport/topic-publisher.ts
+import { create as create13 } from "@bufbuild/protobuf";
+var MAX_QUEUED_BYTES = 16 * 1024 * 1024;
+var QUEUED_OVERHEAD_BYTES = 64;
+
+class TopicPublisher {
+  options;
+  #id;
+  #sequence = 1n;
+  #queue = new Set;
+  #queuedBytes = 0;
+  #current = null;
+  #deadlines;
+  #sender = null;
+  constructor(options) {
+    this.options = options;
+    this.#id = options.runtime.random.id();
+    this.#deadlines = new Deadlines(options.runtime.clock);
+  }
+  publish(topic, data, options = {}) {
+    const { runtime, timeoutMs, authorization } = this.options;
+    const operation = new Operation(runtime.clock, "publish", options, timeoutMs);
+    const bytes = utf8Length(topic) + data.length + QUEUED_OVERHEAD_BYTES;
+    if (options.signal?.aborted)
+      operation.check();
+    if (this.#queuedBytes + bytes > MAX_QUEUED_BYTES)
+      throw fullQueueError();
+    const end = () => this.#end(call, this.#interruptionOf(call));
+    const call = {
+      message: { $typeName: "hedgerow.v1.TopicMessage", topic, data },
+      bytes,
+      operation,
+      result: promiseWithResolvers(),
+      deadline: operation.deadline,
+      expire: end,
+      unfollow: options.signal && onAbort(options.signal, end),
+      token: null
+    };
+    this.#queue.add(call);
+    this.#queuedBytes += bytes;
+    this.#deadlines.add(call);
+    authorization().then((authorization) => {
+      call.token = { authorization };
+      this.#sendIfFree();
+    }, (error) => this.#end(call, HedgerowError.from(error)));
+    return call.result.promise;
+  }
+  #sendIfFree() {
+    if (this.#current !== null)
+      return;
+    this.#current = "collecting";
+    const calls = this.#take();
+    this.#current = null;
+    if (calls.size === 0)
+      return;
+    this.#current = { calls, state: "unsent" };
+    this.#send(this.#current);
+  }
+  #take() {
+    const now = this.options.runtime.clock.now();
+    const calls = new Set;
+    let bytes = 0;
+    let first = null;
+    for (const call of this.#queue) {
+      if (call.deadline <= now) {
+        call.expire();
+        continue;
+      }
+      const { token } = call;
+      first ??= token;
+      bytes += call.bytes;
+      if (token === null || token.authorization !== first?.authorization)
+        break;
+      if (calls.size === MAX_PUBLISH_MESSAGES || bytes > MAX_PUBLISH_BYTES)
+        break;
+      this.#dequeue(call);
+      calls.add(call);
+    }
+    return calls;
+  }
+  async #send(request) {
+    const calls = [...request.calls];
+    const deadline = Math.max(...calls.map((call) => call.deadline));
+    const sender = this.#senderWith(calls[0]?.token?.authorization);
+    let failure = null;
+    try {
+      await sender.publish(() => this.#beginAttempt(request), deadline);
+    } catch (error) {
+      failure = HedgerowError.from(error);
+    }
+    if (request.state === "in flight" && (failure === null || mayBeDone(failure)))
+      this.#sequence++;
+    for (const call of request.calls)
+      this.#end(call, failure);
+    this.#current = "collecting";
+    const sendNext = () => {
+      this.#current = null;
+      this.#sendIfFree();
+    };
+    if (calls.length > 1)
+      afterTurn(sendNext);
+    else
+      sendNext();
+  }
+  #beginAttempt(request) {
+    if (request.calls.size === 0)
+      throw new NotSent(new HedgerowError("canceled", "publish: no caller waits any more"));
+    request.state = "in flight";
+    const messages = Array.from(request.calls, ({ message }) => message);
+    const fields = { publisher: this.#id, sequence: this.#sequence };
+    return { ...create13(PublishRequestSchema, fields), messages };
+  }
+  #senderWith(authorization) {
+    if (this.#sender !== null && this.#sender.authorization === authorization)
+      return this.#sender.calls;
+    const calls = this.options.calls.with({
+      graceMs: 0,
+      headers: async () => headersWith(authorization),
+      onRetry: (error) => {
+        this.#current.state = error;
+      }
+    });
+    this.#sender = { authorization, calls };
+    return calls;
+  }
+  #interruptionOf(call) {
+    const { operation } = call;
+    const reason = operation.ended;
+    const request = this.#queue.has(call) ? null : this.#current;
+    if (request?.state === "in flight")
+      return interruptedError("publish", reason);
+    return operation.callerSignal?.aborted ? reason : unsentError2(request, operation.timeoutMs);
+  }
+  #end(call, failure) {
+    this.#deadlines.delete(call);
+    call.unfollow?.();
+    if (failure === null)
+      call.result.resolve();
+    else
+      call.result.reject(failure);
+    if (this.#dequeue(call))
+      this.#sendIfFree();
+    else if (typeof this.#current === "object")
+      this.#current?.calls.delete(call);
+  }
+  #dequeue(call) {
+    const wasQueued = this.#queue.delete(call);
+    if (wasQueued)
+      this.#queuedBytes -= call.bytes;
+    return wasQueued;
+  }
+}
+function mayBeDone(error) {
+  return isOutcomeUnknownToClient(error) || error.code === "internal";
+}
+function unsentError2(request, timeoutMs) {
+  if (typeof request?.state === "object")
+    return request.state;
+  const problem = `publish: not sent within ${Math.round(timeoutMs)} ms`;
+  return new HedgerowError("overloaded", `${problem}: check the node, or publish less at once`);
+}
+function fullQueueError() {
+  const problem = `publish: ${MAX_QUEUED_BYTES / 2 ** 20} MiB of messages are waiting to be sent`;
+  return new HedgerowError("overloaded", `${problem}: await earlier calls, or publish less`);
+}
+
 // src/client/cluster/client-messages.ts
-var utf82 = new TextEncoder;
+var utf83 = new TextEncoder;
 
 class ClientMessages {
   options;
@@ -5484,7 +7012,7 @@ class ClientMessages {
   }
 }
 function bytesOf2(data) {
-  return typeof data === "string" ? utf82.encode(data) : data;
+  return typeof data === "string" ? utf83.encode(data) : data;
 }
 
 // src/client/cluster/client-schedule-admin.ts
@@ -5953,316 +7481,128 @@ function runtimeZone() {
   return timeZone === undefined || timeZone === "Etc/Unknown" ? "UTC" : timeZone;
 }
 
-// src/concurrency/callback-queue.ts
-class CallbackQueue {
-  #last = null;
-  run(call) {
-    const ended = (this.#last?.then(call) ?? call()).then(() => {
-      if (this.#last === ended)
-        this.#last = null;
-    });
-    this.#last = ended;
-    return ended;
-  }
-}
-
-// src/portable/mirror-callbacks.ts
-class MirrorCallbacks {
+// src/client/cluster/client-topics.ts
+class ClientTopics {
   options;
-  logError;
-  closed;
-  #waiting = new Map;
-  #isNotifying = false;
-  #reports = new CallbackQueue;
-  constructor(options, logError, closed) {
+  #calls;
+  #logged = new Set;
+  constructor(options) {
     this.options = options;
-    this.logError = logError;
-    this.closed = closed;
+    this.#calls = options.calls.with({ onRetry: (error) => this.#logRefusal(error) });
   }
-  notify(changes) {
-    if (this.options.onChange === undefined)
+  async subscribe(topic, options = {}) {
+    const { signal, timeoutMs = this.options.timeoutMs } = options;
+    const subscription = new ClientSubscription(signal, (closed) => {
+      const call = { signal: closed, onHeader: () => this.#logged.clear() };
+      const onOutage = (error, ms) => this.#logOutage(error, ms);
+      return subscribe(this.#calls, this.options.clock, { topic }, call, timeoutMs, onOutage);
+    });
+    await subscription.awaitConfirmation();
+    return subscription;
+  }
+  #logOutage(error, outageMs) {
+    if (outageMs < this.options.timeoutMs || this.#logged.has("outage"))
       return;
-    for (const change of changes) {
-      const { key, previous } = this.#waiting.get(change.key) ?? change;
-      if (previous === undefined && change.entry === undefined)
-        this.#waiting.delete(key);
-      else
-        this.#waiting.set(key, { key, entry: change.entry, previous });
-    }
-    if (!this.#isNotifying)
-      this.#notifyWaiting();
+    this.#logged.add("outage");
+    const message = "subscriptions have no node, and miss messages: trying again";
+    this.options.logger.warn(message, errorFields(error));
   }
-  report(error) {
-    if (error.code !== "stopped")
-      this.logError(error);
-    return this.#reports.run(async () => {
-      try {
-        await this.options.onError?.(error);
-      } catch (thrown) {
-        this.logError(callbackError("onError", thrown));
-      }
-    });
-  }
-  async #notifyWaiting() {
-    this.#isNotifying = true;
-    while (this.#waiting.size > 0 && !this.closed.aborted) {
-      const changes = [...this.#waiting.values()];
-      this.#waiting.clear();
-      try {
-        await this.options.onChange?.(changes);
-      } catch (error) {
-        await this.report(callbackError("onChange", error));
-      }
-    }
-    this.#isNotifying = false;
+  #logRefusal(error) {
+    const refusal = HedgerowError.is(error.cause, "not_supported") ? error.cause : error;
+    if (!HedgerowError.is(refusal, "not_supported", "overloaded"))
+      return;
+    if (this.#logged.has(refusal.code))
+      return;
+    this.#logged.add(refusal.code);
+    const message = "a node has refused a subscription: trying again";
+    this.options.logger.warn(message, errorFields(refusal));
   }
 }
-function callbackError(name, cause) {
-  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${messageOf(cause)}`, {
-    cause
-  });
-}
+var DONE = { done: true, value: undefined };
+var NO_DATA = [];
 
-// src/portable/mirror.ts
-var MAX_LAG_MS = 5000;
-var SYNC_TIMEOUT_MS = 30000;
-var PAUSE_MS5 = { first: 100, longest: 5000 };
-async function openMirror(source, options = {}) {
-  const { background, timeoutMs, signal } = options;
-  if (background)
-    refuseWait("mirror", { timeoutMs, signal });
-  const mirror = new WatchMirror(source, options);
-  return background ? mirror.openInBackground() : await mirror.open();
-}
-function logMirrorError(logger, prefix, error) {
-  const { stack } = thrownFields(error.code === "handler_failed" ? error.cause : null);
-  logger.warn("a mirror has failed", { prefix, ...errorFields(error), ...stack && { stack } });
-}
-
-class WatchMirror {
-  source;
-  options;
-  #entries = new Map;
-  #pending = new Map;
-  #isSnapshot = true;
-  #cursor;
-  #freshUntil = Infinity;
-  #lagTimer = null;
-  #error = null;
-  #failures = new Set;
-  #opening = null;
+class ClientSubscription {
+  signal;
   #closed = new AbortController;
-  #callbacks;
-  #following = Promise.resolve();
-  constructor(source, options) {
-    this.source = source;
-    this.options = options;
-    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
+  #unfollow;
+  #responses;
+  #state = "open";
+  #hasGap = false;
+  #data = NO_DATA;
+  #taken = 0;
+  #reading = null;
+  constructor(signal, open) {
+    this.signal = signal;
+    this.#responses = open(this.#closed.signal);
+    this.#unfollow = signal && onAbort(signal, () => this.#end(signal.reason));
+    if (signal?.aborted)
+      this.#closed.abort(signal.reason);
   }
-  async open() {
-    let __stack = [];
+  async awaitConfirmation() {
     try {
-      const { clock } = this.source.runtime;
-      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
-      this.#opening = promiseWithResolvers();
-      this.#following = this.#follow();
-      try {
-        await operation.race(this.#opening.promise);
-        return this;
-      } catch (error) {
-        const cause = this.#error;
-        await this.close();
-        if (cause === null || !HedgerowError.is(error, "timeout"))
-          throw error;
-        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
+      this.#keep(await this.#responses.next());
+    } catch (error) {
+      this.#end();
+      throw error;
     }
   }
-  openInBackground() {
-    this.#error = new HedgerowError("unavailable", "mirror: no copy has arrived yet: wait until it is synced");
-    this.#following = this.#follow();
+  [Symbol.asyncIterator]() {
+    checkLoopStart(this.#state === "closed", this.signal);
     return this;
   }
-  get synced() {
-    return !this.#closed.signal.aborted && this.error === null;
+  async next() {
+    while (this.#state === "open") {
+      if (this.#hasGap) {
+        this.#hasGap = false;
+        return { done: false, value: { gap: true, data: new Uint8Array } };
+      }
+      const shared = this.#data[this.#taken];
+      if (shared !== undefined) {
+        this.#taken++;
+        return { done: false, value: { gap: false, data: new Uint8Array(shared) } };
+      }
+      this.#reading ??= this.#read();
+      await this.#reading;
+    }
+    return DONE;
   }
-  get error() {
-    if (this.#error !== null || this.#freshUntil === Infinity)
-      return this.#error;
-    return this.source.runtime.clock.now() < this.#freshUntil ? null : lagError();
+  async return() {
+    this.#end();
+    return DONE;
   }
-  close() {
-    this.#closed.abort();
-    this.#setFreshUntil(Infinity);
-    this.#error = null;
-    return this.#following;
+  async close() {
+    this.#end();
   }
   [Symbol.asyncDispose]() {
     return this.close();
   }
-  get size() {
-    return this.#entries.size;
-  }
-  get(key) {
-    return this.#entries.get(key);
-  }
-  has(key) {
-    return this.#entries.has(key);
-  }
-  keys() {
-    return this.#entries.keys();
-  }
-  values() {
-    return this.#entries.values();
-  }
-  entries() {
-    return this.#entries.entries();
-  }
-  [Symbol.iterator]() {
-    return this.#entries.entries();
-  }
-  forEach(visit, self) {
-    for (const [key, entry] of this.#entries)
-      visit.call(self, entry, key, this);
-  }
-  async #follow() {
-    const { clock, random } = this.source.runtime;
-    const { signal } = this.#closed;
-    const onOutage = (error) => this.#fail(error);
-    for (let failures = 0;!signal.aborted; failures++) {
-      try {
-        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
-          if (signal.aborted)
-            return;
-          this.#receive(batch);
-          if (batch.synced)
-            failures = 0;
-        }
-      } catch (error) {
-        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
-          return;
-      }
-      const pauseMs = backoffMs(random, failures, PAUSE_MS5.first, PAUSE_MS5.longest);
-      const ended = anySignal(signal, this.source.shutdown);
-      await sleep(clock, pauseMs, ended.signal).catch(() => {});
-      ended.leave();
-    }
-  }
-  #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
-    for (const entry of entries) {
-      if (entry.deleted && !this.#entries.has(entry.key))
-        this.#pending.delete(entry.key);
-      else
-        this.#pending.set(entry.key, entry);
-    }
-    this.#cursor = cursor;
-    if (error !== undefined)
-      this.#fail(error);
-    const now = this.source.runtime.clock.now();
-    if (!synced) {
-      if (this.#error === null && this.#opening === null && now + MAX_LAG_MS < this.#freshUntil)
-        this.#setFreshUntil(now + MAX_LAG_MS);
-      return;
-    }
-    const changes = this.#applyPending();
-    if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
-      this.#error = null;
-      this.#failures.clear();
-      this.#setFreshUntil(freshUntil);
-    }
-    if (this.#opening !== null)
-      this.#opening.resolve();
-    else
-      this.#callbacks.notify(changes);
-    this.#opening = null;
-  }
-  #setFreshUntil(time) {
-    const { clock } = this.source.runtime;
-    this.#freshUntil = time;
-    this.#lagTimer?.cancel();
-    if (time === Infinity)
-      return;
-    this.#lagTimer = clock.schedule(Math.max(0, time - clock.now()), () => this.#fail(lagError()));
-  }
-  #applyPending() {
-    const changes = [];
-    const apply = (key, entry) => {
-      const previous = this.#entries.get(key);
-      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
+  async #read() {
+    this.#data = NO_DATA;
+    try {
+      this.#keep(await this.#responses.next());
+    } catch (error) {
+      if (this.#state === "closed")
         return;
-      if (entry === undefined)
-        this.#entries.delete(key);
-      else
-        this.#entries.set(key, entry);
-      changes.push({ key, entry, previous });
-    };
-    if (this.#isSnapshot) {
-      for (const key of this.#entries.keys())
-        if (!this.#pending.has(key))
-          apply(key, undefined);
+      this.#end();
+      throw withFix(error);
+    } finally {
+      this.#reading = null;
     }
-    for (const [key, entry] of this.#pending)
-      apply(key, entry.deleted ? undefined : entry);
-    this.#pending.clear();
-    this.#isSnapshot = false;
-    return changes;
   }
-  #recover(error) {
-    this.#fail(error);
-    if (error.code === "expired") {
-      this.#cursor = undefined;
-      this.#pending.clear();
-      this.#isSnapshot = true;
-      return true;
-    }
-    this.#opening?.reject(error);
-    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown.aborted;
-  }
-  #fail(error) {
-    this.#setFreshUntil(Infinity);
-    this.#error = error;
-    if (this.#failures.has(error.code))
+  #keep({ done, value }) {
+    if (done)
+      this.#end();
+    if (done || this.#state === "closed")
       return;
-    this.#failures.add(error.code);
-    if (this.#opening === null)
-      this.#callbacks.report(error);
-    else if (error.code === "overloaded")
-      this.source.logError(error);
+    this.#hasGap = value.gap;
+    this.#data = value.data;
+    this.#taken = 0;
   }
-}
-function lagError() {
-  const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1000} s old`;
-  const fix = "check the node, the network and this process's event loop, or write less to the prefix";
-  return new HedgerowError("unavailable", `${problem}: ${fix}`);
-}
-
-// src/client/cluster/stream-freshness.ts
-import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
-var UNTIMED_MS = 11000;
-var MAX_CLOCK_RATE = 1.01;
-
-class StreamFreshness {
-  clock;
-  #last = null;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  restart() {
-    this.#last = null;
-  }
-  freshUntil(elapsed) {
-    const now = this.clock.now();
-    if (elapsed === undefined)
-      return now + UNTIMED_MS;
-    const elapsedMs = durationMs6(elapsed);
-    const last = this.#last ?? { elapsedMs, sentAt: now };
-    const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
-    this.#last = { elapsedMs, sentAt };
-    return sentAt + MAX_LAG_MS;
+  #end(reason) {
+    this.#state = "closed";
+    this.#data = NO_DATA;
+    this.#unfollow?.();
+    this.#closed.abort(reason);
   }
 }
 
@@ -6277,17 +7617,13 @@ class ClientWatches {
     this.options = options;
     this.#client = options.reportingClient((error) => this.#logRefusal(error));
   }
-  async* watch(key, { fromId, signal } = {}) {
+  watch(key, { fromId, signal } = {}) {
     const open = () => this.#client.watchLog({ key, fromId }, this.#callOf(signal));
-    for await (const { entry } of this.#responsesOf(open, signal))
-      if (entry !== undefined)
-        yield entryFromWire(entry);
+    return this.#responsesOf(open, signal, ({ entry }) => entryFromWire(entry));
   }
-  async* watchPrefix(options) {
-    const { prefix, cursor = "", signal } = options;
+  watchPrefix({ prefix, cursor = "", signal }) {
     const open = () => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(signal));
-    for await (const response of this.#responsesOf(open, signal))
-      yield batchFromWire(response);
+    return this.#responsesOf(open, signal, batchFromWire);
   }
   mirror(prefix, options) {
     const { runtime, logger, shutdown } = this.options;
@@ -6305,12 +7641,15 @@ class ClientWatches {
     const { runtime, shutdown, reportingClient } = this.options;
     const { clock } = runtime;
     const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
-    const freshness = new StreamFreshness(clock);
+    let freshness = new StreamFreshness(clock);
     const hasJumped = jumpDetector(clock);
-    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
+    const call = {
+      ...callOf({ signal }),
+      onStream: (stream) => freshness = stream.freshness ?? new StreamFreshness(clock)
+    };
     const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
     try {
-      for await (const response of this.#responsesOf(open, signal)) {
+      for await (const response of this.#responsesOf(open, signal, (each) => each)) {
         if (hasJumped())
           return;
         yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
@@ -6320,12 +7659,12 @@ class ClientWatches {
       throw isNodeStop ? mirrorOutageError(error) : error;
     }
   }
-  async* #responsesOf(open, signal) {
+  async* #responsesOf(open, signal, convert) {
     for (let hasResponse = false;; ) {
       try {
         for await (const response of open()) {
           hasResponse = true;
-          yield response;
+          yield convert(response);
         }
         return;
       } catch (error) {
@@ -6363,12 +7702,14 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
   const { clock, random } = runtime;
   const warner = new RateLimitedWarner(clock, logger);
   const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
-  const { urls, timeoutMs } = checked;
+  const { urls, timeoutMs, authorization } = checked;
   if (urls.some(hasCredentials))
     logger.warn("an address has a user or password, which no node reads: give the option token");
   const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
   const send = withAttachmentHeader(http?.send ?? checked.http, attached);
-  const calls = new Calls({ ...checked, http: send }, runtime, shutdown);
+  const addresses = new NodeAddresses(urls);
+  const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
+  const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
   const checker = new RequestChecker(null);
   const client = clientOf(calls, clock, checker);
   const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
@@ -6434,6 +7775,8 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
       reportingClient: (onRetry) => clientWith({ onRetry })
     }),
     messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
+    publisher: new TopicPublisher({ runtime, calls, timeoutMs, authorization }),
+    topics: new ClientTopics({ clock, logger, calls, timeoutMs }),
     claims,
     tasks: new LockedTasks({
       runtime,
@@ -6529,6 +7872,11 @@ class RemoteCluster {
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     return this.parts.messages.broadcast(data, options);
+  });
+  publish = (topic, data, options) => this.call(() => this.parts.publisher.publish(topic, checkPublish(topic, data, options), options));
+  subscribe = (topic, options) => this.call(() => {
+    checkSubscribe(topic, options);
+    return this.parts.topics.subscribe(topic, options);
   });
   listMembers = (options) => this.call(async () => {
     checkArguments("listMembers", {}, options, OPTIONS_OF.call);
@@ -8036,14 +9384,14 @@ function noFailures() {
 }
 
 // src/client/attach/attachment-calls.ts
-import { create as create9 } from "@bufbuild/protobuf";
+import { create as create14 } from "@bufbuild/protobuf";
 function attachmentCallsOf(repeating, shortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? create9(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? create14(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };

@@ -12,7 +12,10 @@ func TestMirrorInBackgroundStartsInAnOutageAndCatchesUpAfterARefusal(t *testing.
 	ctx, other := begin(t)
 	must(other.Put(ctx, "background/a", "1"))
 	proxy := newNodeProxy(t, addresses[0])
-	proxy.set("WatchFeed", func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
+	proxy.set("WatchFeed", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		<-r.Context().Done()
+		w.WriteHeader(http.StatusServiceUnavailable) // an empty 200 would count as a proxy's page
+	})
 	var log logRecorder
 	client := must(hedgerow.Connect(hedgerow.Config{Addresses: []string{proxy.URL}, Token: token, Logger: log.config().Logger}))
 	defer client.Close()
@@ -23,6 +26,7 @@ func TestMirrorInBackgroundStartsInAnOutageAndCatchesUpAfterARefusal(t *testing.
 	expectError(t, mirror.Err(), hedgerow.ErrUnavailable, "")
 	expect(t, len(mirror.Entries()), 0)
 
+	until(t, "the feed is requested", func() bool { return len(proxy.seen("WatchFeed")) > 0 })
 	proxy.set("WatchFeed", respondWith(http.StatusServiceUnavailable))
 	proxy.cut("WatchFeed")
 	until(t, "the outage is logged", func() bool { return log.count("out of date") > 0 })

@@ -177,7 +177,8 @@ func TestMirrorReportsOutageAndCatchesUp(t *testing.T) {
 	changes := receive(t, updates)
 	expect(t, []any{changes[0].Previous.Value, changes[0].Entry, changes[1].Previous, changes[1].Entry.Value}, "[1 <nil> <nil> 2]")
 	expect(t, slices.Collect(maps.Keys(mirror.Entries())), "[flags/b]")
-	expect(t, mirror.Err(), nil)
+	// After a stall the batch is too old for that, and only a later one syncs the mirror.
+	until(t, "the mirror is synced", func() bool { return mirror.Err() == nil })
 	client.Close()
 	until(t, "the mirror is closed", func() bool { return errors.Is(mirror.Err(), hedgerow.ErrStopped) })
 }

@@ -10,7 +10,7 @@ import (
 
 const (
 	// Maximum bytes of all unread responses of a client. A collected heap takes up to twice its live bytes.
-	maxUnreadBytes = 32 << 20
+	maxUnreadBytes = 24 << 20
 	// Memory of a decoded response, of an entry and of a topic's message, beyond their encoded bytes.
 	unreadResponseOverhead = 256
 	unreadEntryOverhead    = 256

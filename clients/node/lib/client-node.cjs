@@ -6940,7 +6940,7 @@ function endedFeedError() {
 var UNREAD_BYTES = {
   watch: 1024 * 1024,
   subscription: 4 * 1024 * 1024,
-  client: 32 * 1024 * 1024
+  client: 24 * 1024 * 1024
 };
 var MAX_ITEM_BYTES = 64 * 1024;
 var FEED_REFUSED_MS = 60000;

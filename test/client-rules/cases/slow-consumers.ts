@@ -15,9 +15,9 @@ import {
 
 /** Three responses of this size exceed the 1 MiB of a watch, and two do not. */
 const THIRD_BYTES = 400_000;
-/** Just below the 1 MiB of a watch. 34 responses exceed the client's 32 MiB, and 33 do not. */
+/** Just below the 1 MiB of a watch. 26 responses exceed the client's 24 MiB, and 25 do not. */
 const FULL_BYTES = 1_000_000;
-const SLEEPERS = Array.from({ length: 34 }, (_, i) => `s${i}/`);
+const SLEEPERS = Array.from({ length: 26 }, (_, i) => `s${i}/`);
 const ASLEEP = SLEEPERS.flatMap((prefix) => watching(prefix, { sleeps: true }));
 /** Five responses with these messages exceed the 4 MiB of a subscription, and four do not. */
 const TEXTS = ["1", "2", "3", "4"];
@@ -76,7 +76,7 @@ export const SLOW_CONSUMERS: readonly Case[] = [
     ],
   },
   {
-    name: "above 32 MiB in all, the item with the oldest unread response loses it and continues at its position, and a mirror stays synced",
+    name: "above 24 MiB in all, the item with the oldest unread response loses it and continues at its position, and a mirror stays synced",
     steps: [
       ASLEEP,
       [
@@ -90,19 +90,19 @@ export const SLOW_CONSUMERS: readonly Case[] = [
       isKept(...SLEEPERS),
       [
         { respondTo: "s0/", respond: changes(2, FULL_BYTES) },
-        { aborts: "s33/", afterMs: 0 },
+        { aborts: "s25/", afterMs: 0 },
       ],
       { respondTo: "k/", respond: changes(2, FULL_BYTES) },
       [
         { call: "mirroredKeys", returns: "k/a" },
         { call: "mirrorIsSynced", returns: true },
       ],
-      [wake("s33/"), prefixRequest("s33/", "c1", changes(2), AT_ONCE), ...yields("s33/", "c2")],
+      [wake("s25/"), prefixRequest("s25/", "c1", changes(2), AT_ONCE), ...yields("s25/", "c2")],
       [wake("s0/"), ...yields("s0/", "c2"), isKept("s0/", "k/")],
     ],
   },
   {
-    name: "a response that several items share counts once toward the 32 MiB",
+    name: "a response that several items share counts once toward the 24 MiB",
     steps: [ASLEEP, { respondTo: SLEEPERS, respond: changes(2, FULL_BYTES) }, isKept(...SLEEPERS)],
   },
 ];

@@ -5,7 +5,7 @@ from typing import Any, Generic, Protocol
 
 from ._service import Response
 
-_MAX_UNREAD_BYTES = 32 * 1024 * 1024
+_MAX_UNREAD_BYTES = 24 * 1024 * 1024
 """Limit for all items of a client. Python's objects need more than a response counts, but less than twice as much."""
 _ITEM_OVERHEAD = 16
 """Bytes that a shared response counts for each item, for the references between them."""

@@ -22,12 +22,12 @@ export interface UnreadLimits {
 
 /**
  * A watch reads its versions again, and a page has 1 MiB. A subscription loses its messages, so it gets a node's whole
- * ring. Decoded responses may take twice the bytes that they count.
+ * ring. Node's process grows by over twice the bytes that the responses count, and must stay below 64 MiB.
  */
 const UNREAD_BYTES: UnreadLimits = {
   watch: 1024 * 1024,
   subscription: 4 * 1024 * 1024,
-  client: 32 * 1024 * 1024,
+  client: 24 * 1024 * 1024,
 };
 /** Maximum bytes of an item's request. A larger one is invalid, and must not fail the request of other items. */
 const MAX_ITEM_BYTES = 64 * 1024;

@@ -180,9 +180,9 @@ func TestAboveTheClientsLimitTheOldestUnreadResponsesGo(t *testing.T) {
 			if i == 10 {
 				expect(t, take(sleepers[3], 1), "[taken]") // its oldest response is no longer the client's
 			}
-			node.deliver(fmt.Sprint((i+5)%11), "small", strings.Repeat("x", 3<<20))
+			node.deliver(fmt.Sprint((i+5)%11), "small", strings.Repeat("x", 9<<18))
 		}
-		expect(t, []any{node.open(), client.UnreadBytes() <= 32<<20}, "[[10] true]")
+		expect(t, []any{node.open(), client.UnreadBytes() <= 24<<20}, "[[10] true]")
 		expect(t, [][]string{take(sleepers[3], 1), take(sleepers[5], 1), take(sleepers[6], 1)}, "[[small] [gap] [small]]")
 	})
 }

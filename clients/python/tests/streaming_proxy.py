@@ -74,6 +74,10 @@ def streaming_proxy(node: Node) -> Iterator[StreamingProxy]:
             self.end_headers()
             self.wfile.write(json.dumps({"code": "unavailable", "message": message, "details": details}).encode())
 
+        def _wait_while_held(self, request: Request, cuts: int) -> None:
+            while request.method in proxy.held and cuts == proxy.cuts:
+                time.sleep(0.01)
+
         def _forward(self, request: Request) -> None:
             cuts = proxy.cuts
             with closing(http.client.HTTPConnection("127.0.0.1", proxy.node.port)) as upstream:
@@ -83,9 +87,9 @@ def streaming_proxy(node: Node) -> Iterator[StreamingProxy]:
                     self.send_header("content-type", response.headers["content-type"])
                     self.send_header("connection", "close")
                     self.end_headers()
+                    self._wait_while_held(request, cuts)  # an empty response has no chunk
                     while chunk := response.read1():
-                        while request.method in proxy.held and cuts == proxy.cuts:
-                            time.sleep(0.01)
+                        self._wait_while_held(request, cuts)
                         if request.method == "WatchAttachment" and cuts != proxy.cuts:
                             return
                         self.wfile.write(chunk)

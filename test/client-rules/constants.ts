@@ -476,7 +476,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "unread bytes of a client",
       count: 24 * 1_024 * 1_024,
-      why: "With a garbage collector's reserve, the process grows by at most 64 MiB.",
+      why: "After a collection of its garbage, the process has grown by at most 64 MiB.",
       typescript: "client-feeds.ts UNREAD_BYTES.client",
       python: "_unread_responses.py _MAX_UNREAD_BYTES",
       go: "maxUnreadBytes",

@@ -124,6 +124,23 @@ const (
 	HedgerowServiceStepDownProcedure = "/hedgerow.v1.HedgerowService/StepDown"
 	// HedgerowServiceShardsProcedure is the fully-qualified name of the HedgerowService's Shards RPC.
 	HedgerowServiceShardsProcedure = "/hedgerow.v1.HedgerowService/Shards"
+	// HedgerowServiceStatePrefixesProcedure is the fully-qualified name of the HedgerowService's
+	// StatePrefixes RPC.
+	HedgerowServiceStatePrefixesProcedure = "/hedgerow.v1.HedgerowService/StatePrefixes"
+	// HedgerowServiceAddStatePrefixProcedure is the fully-qualified name of the HedgerowService's
+	// AddStatePrefix RPC.
+	HedgerowServiceAddStatePrefixProcedure = "/hedgerow.v1.HedgerowService/AddStatePrefix"
+	// HedgerowServiceRemoveStatePrefixProcedure is the fully-qualified name of the HedgerowService's
+	// RemoveStatePrefix RPC.
+	HedgerowServiceRemoveStatePrefixProcedure = "/hedgerow.v1.HedgerowService/RemoveStatePrefix"
+	// HedgerowServiceAlarmCountsProcedure is the fully-qualified name of the HedgerowService's
+	// AlarmCounts RPC.
+	HedgerowServiceAlarmCountsProcedure = "/hedgerow.v1.HedgerowService/AlarmCounts"
+	// HedgerowServiceAlarmsProcedure is the fully-qualified name of the HedgerowService's Alarms RPC.
+	HedgerowServiceAlarmsProcedure = "/hedgerow.v1.HedgerowService/Alarms"
+	// HedgerowServiceRetryAlarmsProcedure is the fully-qualified name of the HedgerowService's
+	// RetryAlarms RPC.
+	HedgerowServiceRetryAlarmsProcedure = "/hedgerow.v1.HedgerowService/RetryAlarms"
 	// HedgerowServiceSchedulesProcedure is the fully-qualified name of the HedgerowService's Schedules
 	// RPC.
 	HedgerowServiceSchedulesProcedure = "/hedgerow.v1.HedgerowService/Schedules"
@@ -385,6 +402,26 @@ type HedgerowServiceClient interface {
 	// Returns the shards of each node, as the called node knows them. Needs nodes with the option `--shards`, else
 	// `not_supported`.
 	Shards(context.Context, *ShardsRequest) (*ShardsResponse, error)
+	// Lists the prefixes whose keys have a state and an alarm.
+	StatePrefixes(context.Context, *StatePrefixesRequest) (*StatePrefixesResponse, error)
+	// Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+	// repeated call changes nothing.
+	//
+	// - `invalid_argument`: the prefix is empty, or overlaps another one.
+	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
+	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+	//
+	// - `not_found`: there is no such prefix.
+	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
+	// Returns the leader's counts of alarms for each state prefix.
+	//
+	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
+	// Returns a page of the stored alarms, in the order of their keys.
+	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
+	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
 	// Returns the last 100 runs of a schedule, newest first.
@@ -730,6 +767,42 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("Shards")),
 			connect.WithClientOptions(opts...),
 		),
+		statePrefixes: connect.NewClient[StatePrefixesRequest, StatePrefixesResponse](
+			httpClient,
+			baseURL+HedgerowServiceStatePrefixesProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("StatePrefixes")),
+			connect.WithClientOptions(opts...),
+		),
+		addStatePrefix: connect.NewClient[AddStatePrefixRequest, AddStatePrefixResponse](
+			httpClient,
+			baseURL+HedgerowServiceAddStatePrefixProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("AddStatePrefix")),
+			connect.WithClientOptions(opts...),
+		),
+		removeStatePrefix: connect.NewClient[RemoveStatePrefixRequest, RemoveStatePrefixResponse](
+			httpClient,
+			baseURL+HedgerowServiceRemoveStatePrefixProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("RemoveStatePrefix")),
+			connect.WithClientOptions(opts...),
+		),
+		alarmCounts: connect.NewClient[AlarmCountsRequest, AlarmCountsResponse](
+			httpClient,
+			baseURL+HedgerowServiceAlarmCountsProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("AlarmCounts")),
+			connect.WithClientOptions(opts...),
+		),
+		alarms: connect.NewClient[AlarmsRequest, AlarmsResponse](
+			httpClient,
+			baseURL+HedgerowServiceAlarmsProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("Alarms")),
+			connect.WithClientOptions(opts...),
+		),
+		retryAlarms: connect.NewClient[RetryAlarmsRequest, RetryAlarmsResponse](
+			httpClient,
+			baseURL+HedgerowServiceRetryAlarmsProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("RetryAlarms")),
+			connect.WithClientOptions(opts...),
+		),
 		schedules: connect.NewClient[SchedulesRequest, SchedulesResponse](
 			httpClient,
 			baseURL+HedgerowServiceSchedulesProcedure,
@@ -867,62 +940,68 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 
 // hedgerowServiceClient implements HedgerowServiceClient.
 type hedgerowServiceClient struct {
-	status           *connect.Client[StatusRequest, StatusResponse]
-	put              *connect.Client[PutRequest, PutResponse]
-	transact         *connect.Client[TransactRequest, TransactResponse]
-	delete           *connect.Client[DeleteRequest, DeleteResponse]
-	purge            *connect.Client[PurgeRequest, PurgeResponse]
-	get              *connect.Client[GetRequest, GetResponse]
-	keys             *connect.Client[KeysRequest, KeysResponse]
-	list             *connect.Client[ListRequest, ListResponse]
-	send             *connect.Client[SendRequest, SendResponse]
-	owner            *connect.Client[OwnerRequest, OwnerResponse]
-	sendToOwner      *connect.Client[SendToOwnerRequest, SendToOwnerResponse]
-	broadcast        *connect.Client[BroadcastRequest, BroadcastResponse]
-	streamToLeader   *connect.Client[StreamToLeaderRequest, StreamToLeaderResponse]
-	streamBroadcast  *connect.Client[StreamBroadcastRequest, StreamBroadcastResponse]
-	watchMembers     *connect.Client[WatchMembersRequest, WatchMembersResponse]
-	watchLog         *connect.Client[WatchLogRequest, WatchLogResponse]
-	watchPrefix      *connect.Client[WatchPrefixRequest, WatchPrefixResponse]
-	publish          *connect.Client[PublishRequest, PublishResponse]
-	subscribe        *connect.Client[SubscribeRequest, SubscribeResponse]
-	watchFeed        *connect.Client[WatchFeedRequest, WatchFeedResponse]
-	changeFeed       *connect.Client[ChangeFeedRequest, ChangeFeedResponse]
-	holdLock         *connect.Client[HoldLockRequest, HoldLockResponse]
-	holdSemaphore    *connect.Client[HoldSemaphoreRequest, HoldSemaphoreResponse]
-	keepHold         *connect.Client[KeepHoldRequest, KeepHoldResponse]
-	acquireLock      *connect.Client[AcquireLockRequest, AcquireLockResponse]
-	releaseLock      *connect.Client[ReleaseLockRequest, ReleaseLockResponse]
-	acquireSemaphore *connect.Client[AcquireSemaphoreRequest, AcquireSemaphoreResponse]
-	releaseSemaphore *connect.Client[ReleaseSemaphoreRequest, ReleaseSemaphoreResponse]
-	cancelWait       *connect.Client[CancelWaitRequest, CancelWaitResponse]
-	claims           *connect.Client[ClaimsRequest, ClaimsResponse]
-	revokeLock       *connect.Client[RevokeLockRequest, RevokeLockResponse]
-	revokePermit     *connect.Client[RevokePermitRequest, RevokePermitResponse]
-	stepDown         *connect.Client[StepDownRequest, StepDownResponse]
-	shards           *connect.Client[ShardsRequest, ShardsResponse]
-	schedules        *connect.Client[SchedulesRequest, SchedulesResponse]
-	scheduleRuns     *connect.Client[ScheduleRunsRequest, ScheduleRunsResponse]
-	runSchedule      *connect.Client[RunScheduleRequest, RunScheduleResponse]
-	pauseSchedule    *connect.Client[PauseScheduleRequest, PauseScheduleResponse]
-	resumeSchedule   *connect.Client[ResumeScheduleRequest, ResumeScheduleResponse]
-	deleteSchedule   *connect.Client[DeleteScheduleRequest, DeleteScheduleResponse]
-	acquireRun       *connect.Client[AcquireRunRequest, AcquireRunResponse]
-	renewRun         *connect.Client[RenewRunRequest, RenewRunResponse]
-	finishRun        *connect.Client[FinishRunRequest, FinishRunResponse]
-	spillWrite       *connect.Client[SpillWriteRequest, SpillWriteResponse]
-	spillRead        *connect.Client[SpillReadRequest, SpillReadResponse]
-	spillClose       *connect.Client[SpillCloseRequest, SpillCloseResponse]
-	spillStats       *connect.Client[SpillStatsRequest, SpillStatsResponse]
-	batchReads       *connect.Client[BatchReadsRequest, BatchReadsResponse]
-	batchWrites      *connect.Client[BatchWritesRequest, BatchWritesResponse]
-	batchClaims      *connect.Client[BatchClaimsRequest, BatchClaimsResponse]
-	attach           *connect.Client[AttachRequest, AttachResponse]
-	renewAttachment  *connect.Client[RenewAttachmentRequest, RenewAttachmentResponse]
-	watchAttachment  *connect.Client[WatchAttachmentRequest, WatchAttachmentResponse]
-	finishDeliveries *connect.Client[FinishDeliveriesRequest, FinishDeliveriesResponse]
-	detach           *connect.Client[DetachRequest, DetachResponse]
-	lookUpSharder    *connect.Client[LookUpSharderRequest, LookUpSharderResponse]
+	status            *connect.Client[StatusRequest, StatusResponse]
+	put               *connect.Client[PutRequest, PutResponse]
+	transact          *connect.Client[TransactRequest, TransactResponse]
+	delete            *connect.Client[DeleteRequest, DeleteResponse]
+	purge             *connect.Client[PurgeRequest, PurgeResponse]
+	get               *connect.Client[GetRequest, GetResponse]
+	keys              *connect.Client[KeysRequest, KeysResponse]
+	list              *connect.Client[ListRequest, ListResponse]
+	send              *connect.Client[SendRequest, SendResponse]
+	owner             *connect.Client[OwnerRequest, OwnerResponse]
+	sendToOwner       *connect.Client[SendToOwnerRequest, SendToOwnerResponse]
+	broadcast         *connect.Client[BroadcastRequest, BroadcastResponse]
+	streamToLeader    *connect.Client[StreamToLeaderRequest, StreamToLeaderResponse]
+	streamBroadcast   *connect.Client[StreamBroadcastRequest, StreamBroadcastResponse]
+	watchMembers      *connect.Client[WatchMembersRequest, WatchMembersResponse]
+	watchLog          *connect.Client[WatchLogRequest, WatchLogResponse]
+	watchPrefix       *connect.Client[WatchPrefixRequest, WatchPrefixResponse]
+	publish           *connect.Client[PublishRequest, PublishResponse]
+	subscribe         *connect.Client[SubscribeRequest, SubscribeResponse]
+	watchFeed         *connect.Client[WatchFeedRequest, WatchFeedResponse]
+	changeFeed        *connect.Client[ChangeFeedRequest, ChangeFeedResponse]
+	holdLock          *connect.Client[HoldLockRequest, HoldLockResponse]
+	holdSemaphore     *connect.Client[HoldSemaphoreRequest, HoldSemaphoreResponse]
+	keepHold          *connect.Client[KeepHoldRequest, KeepHoldResponse]
+	acquireLock       *connect.Client[AcquireLockRequest, AcquireLockResponse]
+	releaseLock       *connect.Client[ReleaseLockRequest, ReleaseLockResponse]
+	acquireSemaphore  *connect.Client[AcquireSemaphoreRequest, AcquireSemaphoreResponse]
+	releaseSemaphore  *connect.Client[ReleaseSemaphoreRequest, ReleaseSemaphoreResponse]
+	cancelWait        *connect.Client[CancelWaitRequest, CancelWaitResponse]
+	claims            *connect.Client[ClaimsRequest, ClaimsResponse]
+	revokeLock        *connect.Client[RevokeLockRequest, RevokeLockResponse]
+	revokePermit      *connect.Client[RevokePermitRequest, RevokePermitResponse]
+	stepDown          *connect.Client[StepDownRequest, StepDownResponse]
+	shards            *connect.Client[ShardsRequest, ShardsResponse]
+	statePrefixes     *connect.Client[StatePrefixesRequest, StatePrefixesResponse]
+	addStatePrefix    *connect.Client[AddStatePrefixRequest, AddStatePrefixResponse]
+	removeStatePrefix *connect.Client[RemoveStatePrefixRequest, RemoveStatePrefixResponse]
+	alarmCounts       *connect.Client[AlarmCountsRequest, AlarmCountsResponse]
+	alarms            *connect.Client[AlarmsRequest, AlarmsResponse]
+	retryAlarms       *connect.Client[RetryAlarmsRequest, RetryAlarmsResponse]
+	schedules         *connect.Client[SchedulesRequest, SchedulesResponse]
+	scheduleRuns      *connect.Client[ScheduleRunsRequest, ScheduleRunsResponse]
+	runSchedule       *connect.Client[RunScheduleRequest, RunScheduleResponse]
+	pauseSchedule     *connect.Client[PauseScheduleRequest, PauseScheduleResponse]
+	resumeSchedule    *connect.Client[ResumeScheduleRequest, ResumeScheduleResponse]
+	deleteSchedule    *connect.Client[DeleteScheduleRequest, DeleteScheduleResponse]
+	acquireRun        *connect.Client[AcquireRunRequest, AcquireRunResponse]
+	renewRun          *connect.Client[RenewRunRequest, RenewRunResponse]
+	finishRun         *connect.Client[FinishRunRequest, FinishRunResponse]
+	spillWrite        *connect.Client[SpillWriteRequest, SpillWriteResponse]
+	spillRead         *connect.Client[SpillReadRequest, SpillReadResponse]
+	spillClose        *connect.Client[SpillCloseRequest, SpillCloseResponse]
+	spillStats        *connect.Client[SpillStatsRequest, SpillStatsResponse]
+	batchReads        *connect.Client[BatchReadsRequest, BatchReadsResponse]
+	batchWrites       *connect.Client[BatchWritesRequest, BatchWritesResponse]
+	batchClaims       *connect.Client[BatchClaimsRequest, BatchClaimsResponse]
+	attach            *connect.Client[AttachRequest, AttachResponse]
+	renewAttachment   *connect.Client[RenewAttachmentRequest, RenewAttachmentResponse]
+	watchAttachment   *connect.Client[WatchAttachmentRequest, WatchAttachmentResponse]
+	finishDeliveries  *connect.Client[FinishDeliveriesRequest, FinishDeliveriesResponse]
+	detach            *connect.Client[DetachRequest, DetachResponse]
+	lookUpSharder     *connect.Client[LookUpSharderRequest, LookUpSharderResponse]
 }
 
 // Status calls hedgerow.v1.HedgerowService.Status.
@@ -1185,6 +1264,60 @@ func (c *hedgerowServiceClient) StepDown(ctx context.Context, req *StepDownReque
 // Shards calls hedgerow.v1.HedgerowService.Shards.
 func (c *hedgerowServiceClient) Shards(ctx context.Context, req *ShardsRequest) (*ShardsResponse, error) {
 	response, err := c.shards.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// StatePrefixes calls hedgerow.v1.HedgerowService.StatePrefixes.
+func (c *hedgerowServiceClient) StatePrefixes(ctx context.Context, req *StatePrefixesRequest) (*StatePrefixesResponse, error) {
+	response, err := c.statePrefixes.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// AddStatePrefix calls hedgerow.v1.HedgerowService.AddStatePrefix.
+func (c *hedgerowServiceClient) AddStatePrefix(ctx context.Context, req *AddStatePrefixRequest) (*AddStatePrefixResponse, error) {
+	response, err := c.addStatePrefix.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RemoveStatePrefix calls hedgerow.v1.HedgerowService.RemoveStatePrefix.
+func (c *hedgerowServiceClient) RemoveStatePrefix(ctx context.Context, req *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error) {
+	response, err := c.removeStatePrefix.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// AlarmCounts calls hedgerow.v1.HedgerowService.AlarmCounts.
+func (c *hedgerowServiceClient) AlarmCounts(ctx context.Context, req *AlarmCountsRequest) (*AlarmCountsResponse, error) {
+	response, err := c.alarmCounts.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Alarms calls hedgerow.v1.HedgerowService.Alarms.
+func (c *hedgerowServiceClient) Alarms(ctx context.Context, req *AlarmsRequest) (*AlarmsResponse, error) {
+	response, err := c.alarms.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RetryAlarms calls hedgerow.v1.HedgerowService.RetryAlarms.
+func (c *hedgerowServiceClient) RetryAlarms(ctx context.Context, req *RetryAlarmsRequest) (*RetryAlarmsResponse, error) {
+	response, err := c.retryAlarms.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1560,6 +1693,26 @@ type HedgerowServiceHandler interface {
 	// Returns the shards of each node, as the called node knows them. Needs nodes with the option `--shards`, else
 	// `not_supported`.
 	Shards(context.Context, *ShardsRequest) (*ShardsResponse, error)
+	// Lists the prefixes whose keys have a state and an alarm.
+	StatePrefixes(context.Context, *StatePrefixesRequest) (*StatePrefixesResponse, error)
+	// Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+	// repeated call changes nothing.
+	//
+	// - `invalid_argument`: the prefix is empty, or overlaps another one.
+	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
+	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+	//
+	// - `not_found`: there is no such prefix.
+	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
+	// Returns the leader's counts of alarms for each state prefix.
+	//
+	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
+	// Returns a page of the stored alarms, in the order of their keys.
+	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
+	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
 	// Returns the last 100 runs of a schedule, newest first.
@@ -1901,6 +2054,42 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("Shards")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServiceStatePrefixesHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceStatePrefixesProcedure,
+		svc.StatePrefixes,
+		connect.WithSchema(hedgerowServiceMethods.ByName("StatePrefixes")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceAddStatePrefixHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceAddStatePrefixProcedure,
+		svc.AddStatePrefix,
+		connect.WithSchema(hedgerowServiceMethods.ByName("AddStatePrefix")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceRemoveStatePrefixHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceRemoveStatePrefixProcedure,
+		svc.RemoveStatePrefix,
+		connect.WithSchema(hedgerowServiceMethods.ByName("RemoveStatePrefix")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceAlarmCountsHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceAlarmCountsProcedure,
+		svc.AlarmCounts,
+		connect.WithSchema(hedgerowServiceMethods.ByName("AlarmCounts")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceAlarmsHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceAlarmsProcedure,
+		svc.Alarms,
+		connect.WithSchema(hedgerowServiceMethods.ByName("Alarms")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceRetryAlarmsHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceRetryAlarmsProcedure,
+		svc.RetryAlarms,
+		connect.WithSchema(hedgerowServiceMethods.ByName("RetryAlarms")),
+		connect.WithHandlerOptions(opts...),
+	)
 	hedgerowServiceSchedulesHandler := connect.NewUnaryHandlerSimple(
 		HedgerowServiceSchedulesProcedure,
 		svc.Schedules,
@@ -2103,6 +2292,18 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceStepDownHandler.ServeHTTP(w, r)
 		case HedgerowServiceShardsProcedure:
 			hedgerowServiceShardsHandler.ServeHTTP(w, r)
+		case HedgerowServiceStatePrefixesProcedure:
+			hedgerowServiceStatePrefixesHandler.ServeHTTP(w, r)
+		case HedgerowServiceAddStatePrefixProcedure:
+			hedgerowServiceAddStatePrefixHandler.ServeHTTP(w, r)
+		case HedgerowServiceRemoveStatePrefixProcedure:
+			hedgerowServiceRemoveStatePrefixHandler.ServeHTTP(w, r)
+		case HedgerowServiceAlarmCountsProcedure:
+			hedgerowServiceAlarmCountsHandler.ServeHTTP(w, r)
+		case HedgerowServiceAlarmsProcedure:
+			hedgerowServiceAlarmsHandler.ServeHTTP(w, r)
+		case HedgerowServiceRetryAlarmsProcedure:
+			hedgerowServiceRetryAlarmsHandler.ServeHTTP(w, r)
 		case HedgerowServiceSchedulesProcedure:
 			hedgerowServiceSchedulesHandler.ServeHTTP(w, r)
 		case HedgerowServiceScheduleRunsProcedure:
@@ -2290,6 +2491,30 @@ func (UnimplementedHedgerowServiceHandler) StepDown(context.Context, *StepDownRe
 
 func (UnimplementedHedgerowServiceHandler) Shards(context.Context, *ShardsRequest) (*ShardsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.Shards is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) StatePrefixes(context.Context, *StatePrefixesRequest) (*StatePrefixesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.StatePrefixes is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.AddStatePrefix is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.RemoveStatePrefix is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.AlarmCounts is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.Alarms is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.RetryAlarms is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error) {

@@ -25,6 +25,61 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type AlarmPhase int32
+
+const (
+	AlarmPhase_ALARM_PHASE_UNSPECIFIED AlarmPhase = 0
+	// The alarm will ring, and is not late.
+	AlarmPhase_ALARM_PHASE_PENDING AlarmPhase = 1
+	// The alarm has been due for over 10 seconds.
+	AlarmPhase_ALARM_PHASE_LATE AlarmPhase = 2
+	// The alarm rings no more until RetryAlarms.
+	AlarmPhase_ALARM_PHASE_FAILED AlarmPhase = 3
+)
+
+// Enum value maps for AlarmPhase.
+var (
+	AlarmPhase_name = map[int32]string{
+		0: "ALARM_PHASE_UNSPECIFIED",
+		1: "ALARM_PHASE_PENDING",
+		2: "ALARM_PHASE_LATE",
+		3: "ALARM_PHASE_FAILED",
+	}
+	AlarmPhase_value = map[string]int32{
+		"ALARM_PHASE_UNSPECIFIED": 0,
+		"ALARM_PHASE_PENDING":     1,
+		"ALARM_PHASE_LATE":        2,
+		"ALARM_PHASE_FAILED":      3,
+	}
+)
+
+func (x AlarmPhase) Enum() *AlarmPhase {
+	p := new(AlarmPhase)
+	*p = x
+	return p
+}
+
+func (x AlarmPhase) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AlarmPhase) Descriptor() protoreflect.EnumDescriptor {
+	return file_hedgerow_v1_hedgerow_proto_enumTypes[0].Descriptor()
+}
+
+func (AlarmPhase) Type() protoreflect.EnumType {
+	return &file_hedgerow_v1_hedgerow_proto_enumTypes[0]
+}
+
+func (x AlarmPhase) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AlarmPhase.Descriptor instead.
+func (AlarmPhase) EnumDescriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{0}
+}
+
 // The handler that a delivery is for.
 type DeliveryKind int32
 
@@ -64,11 +119,11 @@ func (x DeliveryKind) String() string {
 }
 
 func (DeliveryKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_hedgerow_v1_hedgerow_proto_enumTypes[0].Descriptor()
+	return file_hedgerow_v1_hedgerow_proto_enumTypes[1].Descriptor()
 }
 
 func (DeliveryKind) Type() protoreflect.EnumType {
-	return &file_hedgerow_v1_hedgerow_proto_enumTypes[0]
+	return &file_hedgerow_v1_hedgerow_proto_enumTypes[1]
 }
 
 func (x DeliveryKind) Number() protoreflect.EnumNumber {
@@ -77,7 +132,7 @@ func (x DeliveryKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryKind.Descriptor instead.
 func (DeliveryKind) EnumDescriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{0}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{1}
 }
 
 type StatusRequest struct {
@@ -6407,6 +6462,742 @@ func (x *ShardOwner) GetShards() []uint32 {
 	return nil
 }
 
+type StatePrefixesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StatePrefixesRequest) Reset() {
+	*x = StatePrefixesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatePrefixesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatePrefixesRequest) ProtoMessage() {}
+
+func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatePrefixesRequest.ProtoReflect.Descriptor instead.
+func (*StatePrefixesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+}
+
+type StatePrefixesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The prefixes, sorted.
+	Prefixes      []string `protobuf:"bytes,1,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StatePrefixesResponse) Reset() {
+	*x = StatePrefixesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatePrefixesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatePrefixesResponse) ProtoMessage() {}
+
+func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatePrefixesResponse.ProtoReflect.Descriptor instead.
+func (*StatePrefixesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *StatePrefixesResponse) GetPrefixes() []string {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
+type AddStatePrefixRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Confirms that the older versions of existing keys may be deleted.
+	TrimHistory   bool `protobuf:"varint,2,opt,name=trim_history,json=trimHistory,proto3" json:"trim_history,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddStatePrefixRequest) Reset() {
+	*x = AddStatePrefixRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddStatePrefixRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddStatePrefixRequest) ProtoMessage() {}
+
+func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddStatePrefixRequest.ProtoReflect.Descriptor instead.
+func (*AddStatePrefixRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *AddStatePrefixRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *AddStatePrefixRequest) GetTrimHistory() bool {
+	if x != nil {
+		return x.TrimHistory
+	}
+	return false
+}
+
+type AddStatePrefixResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if the prefix existed already.
+	Added         bool `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddStatePrefixResponse) Reset() {
+	*x = AddStatePrefixResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddStatePrefixResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddStatePrefixResponse) ProtoMessage() {}
+
+func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddStatePrefixResponse.ProtoReflect.Descriptor instead.
+func (*AddStatePrefixResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+}
+
+func (x *AddStatePrefixResponse) GetAdded() bool {
+	if x != nil {
+		return x.Added
+	}
+	return false
+}
+
+type RemoveStatePrefixRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveStatePrefixRequest) Reset() {
+	*x = RemoveStatePrefixRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveStatePrefixRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveStatePrefixRequest) ProtoMessage() {}
+
+func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveStatePrefixRequest.ProtoReflect.Descriptor instead.
+func (*RemoveStatePrefixRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+}
+
+func (x *RemoveStatePrefixRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+type RemoveStatePrefixResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveStatePrefixResponse) Reset() {
+	*x = RemoveStatePrefixResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveStatePrefixResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveStatePrefixResponse) ProtoMessage() {}
+
+func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveStatePrefixResponse.ProtoReflect.Descriptor instead.
+func (*RemoveStatePrefixResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+}
+
+type AlarmCountsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmCountsRequest) Reset() {
+	*x = AlarmCountsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmCountsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmCountsRequest) ProtoMessage() {}
+
+func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmCountsRequest.ProtoReflect.Descriptor instead.
+func (*AlarmCountsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+}
+
+type AlarmCountsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One element for each state prefix, sorted.
+	Prefixes []*PrefixAlarms `protobuf:"bytes,1,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
+	// Whether the leader still reads the alarms, so the counts may be too low.
+	Partial       bool `protobuf:"varint,2,opt,name=partial,proto3" json:"partial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmCountsResponse) Reset() {
+	*x = AlarmCountsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmCountsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmCountsResponse) ProtoMessage() {}
+
+func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmCountsResponse.ProtoReflect.Descriptor instead.
+func (*AlarmCountsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+}
+
+func (x *AlarmCountsResponse) GetPrefixes() []*PrefixAlarms {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
+func (x *AlarmCountsResponse) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+// The alarms under one state prefix.
+type PrefixAlarms struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Number of alarms that will ring, including the late ones.
+	Pending uint32 `protobuf:"varint,2,opt,name=pending,proto3" json:"pending,omitempty"`
+	// Number of alarms that have been due for over 10 seconds.
+	Late uint32 `protobuf:"varint,3,opt,name=late,proto3" json:"late,omitempty"`
+	// Number of alarms that ring no more until RetryAlarms.
+	Failed        uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrefixAlarms) Reset() {
+	*x = PrefixAlarms{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrefixAlarms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrefixAlarms) ProtoMessage() {}
+
+func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrefixAlarms.ProtoReflect.Descriptor instead.
+func (*PrefixAlarms) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+}
+
+func (x *PrefixAlarms) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *PrefixAlarms) GetPending() uint32 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *PrefixAlarms) GetLate() uint32 {
+	if x != nil {
+		return x.Late
+	}
+	return 0
+}
+
+func (x *PrefixAlarms) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+type AlarmsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the alarms of keys that begin with this text. Empty: all.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Only the alarms in one of these phases. Empty: all.
+	Phases []AlarmPhase `protobuf:"varint,2,rep,packed,name=phases,proto3,enum=hedgerow.v1.AlarmPhase" json:"phases,omitempty"`
+	// `next` of the previous page. Empty: the first page.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// Maximum alarms in the response, at most 1,000. 0: 100.
+	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmsRequest) Reset() {
+	*x = AlarmsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmsRequest) ProtoMessage() {}
+
+func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
+func (*AlarmsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+}
+
+func (x *AlarmsRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *AlarmsRequest) GetPhases() []AlarmPhase {
+	if x != nil {
+		return x.Phases
+	}
+	return nil
+}
+
+func (x *AlarmsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *AlarmsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type AlarmsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The alarms. A page may be empty although more pages follow.
+	Alarms []*AlarmStatus `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	// Pass this as `after` for the next page. Empty: this is the last page.
+	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmsResponse) Reset() {
+	*x = AlarmsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmsResponse) ProtoMessage() {}
+
+func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmsResponse.ProtoReflect.Descriptor instead.
+func (*AlarmsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+}
+
+func (x *AlarmsResponse) GetAlarms() []*AlarmStatus {
+	if x != nil {
+		return x.Alarms
+	}
+	return nil
+}
+
+func (x *AlarmsResponse) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+// The alarm of one key.
+type AlarmStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key of the state.
+	Key   string     `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Phase AlarmPhase `protobuf:"varint,2,opt,name=phase,proto3,enum=hedgerow.v1.AlarmPhase" json:"phase,omitempty"`
+	// Time of the next attempt. Absent if the alarm has failed.
+	Time *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
+	// Number of attempts that have begun.
+	Attempts uint32 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	// The error of the last failed attempt. Empty: none.
+	Error         string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmStatus) Reset() {
+	*x = AlarmStatus{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmStatus) ProtoMessage() {}
+
+func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmStatus.ProtoReflect.Descriptor instead.
+func (*AlarmStatus) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *AlarmStatus) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AlarmStatus) GetPhase() AlarmPhase {
+	if x != nil {
+		return x.Phase
+	}
+	return AlarmPhase_ALARM_PHASE_UNSPECIFIED
+}
+
+func (x *AlarmStatus) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *AlarmStatus) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *AlarmStatus) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+type RetryAlarmsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the alarms of keys that begin with this text. Empty: all.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// `next` of the previous page. Empty: the first page.
+	After         string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryAlarmsRequest) Reset() {
+	*x = RetryAlarmsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryAlarmsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryAlarmsRequest) ProtoMessage() {}
+
+func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryAlarmsRequest.ProtoReflect.Descriptor instead.
+func (*RetryAlarmsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *RetryAlarmsRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *RetryAlarmsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type RetryAlarmsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of alarms that this call has made due.
+	Retried uint32 `protobuf:"varint,1,opt,name=retried,proto3" json:"retried,omitempty"`
+	// Pass this as `after` for the next page. Empty: this is the last page.
+	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryAlarmsResponse) Reset() {
+	*x = RetryAlarmsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryAlarmsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryAlarmsResponse) ProtoMessage() {}
+
+func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryAlarmsResponse.ProtoReflect.Descriptor instead.
+func (*RetryAlarmsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *RetryAlarmsResponse) GetRetried() uint32 {
+	if x != nil {
+		return x.Retried
+	}
+	return 0
+}
+
+func (x *RetryAlarmsResponse) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 type SchedulesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -6415,7 +7206,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6427,7 +7218,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6440,7 +7231,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 type SchedulesResponse struct {
@@ -6453,7 +7244,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6465,7 +7256,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6478,7 +7269,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -6513,7 +7304,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6525,7 +7316,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6538,7 +7329,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -6623,7 +7414,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6635,7 +7426,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6648,7 +7439,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -6717,7 +7508,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6729,7 +7520,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6742,7 +7533,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -6762,7 +7553,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6774,7 +7565,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6787,7 +7578,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -6807,7 +7598,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +7610,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +7623,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -6852,7 +7643,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6864,7 +7655,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6877,7 +7668,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -6897,7 +7688,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6909,7 +7700,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6922,7 +7713,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -6942,7 +7733,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6954,7 +7745,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6967,7 +7758,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -6987,7 +7778,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6999,7 +7790,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7012,7 +7803,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -7032,7 +7823,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7044,7 +7835,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7057,7 +7848,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -7077,7 +7868,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7089,7 +7880,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7102,7 +7893,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -7120,7 +7911,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7132,7 +7923,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7145,7 +7936,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 type AcquireRunRequest struct {
@@ -7180,7 +7971,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7192,7 +7983,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7205,7 +7996,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -7306,7 +8097,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7318,7 +8109,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7331,7 +8122,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -7388,7 +8179,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7400,7 +8191,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7413,7 +8204,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -7443,7 +8234,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7455,7 +8246,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7468,7 +8259,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -7503,7 +8294,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +8306,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +8319,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -7569,7 +8360,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7581,7 +8372,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7594,7 +8385,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -7619,7 +8410,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7631,7 +8422,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7644,7 +8435,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -7682,7 +8473,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7694,7 +8485,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7707,7 +8498,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -7746,7 +8537,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7758,7 +8549,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7771,7 +8562,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -7824,7 +8615,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7836,7 +8627,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7849,7 +8640,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -7940,7 +8731,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7952,7 +8743,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7965,7 +8756,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -7993,7 +8784,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8005,7 +8796,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8018,7 +8809,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -8046,7 +8837,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8058,7 +8849,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8071,7 +8862,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -8097,7 +8888,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8109,7 +8900,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8122,7 +8913,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -8140,7 +8931,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8152,7 +8943,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8165,7 +8956,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 type SpillStatsRequest struct {
@@ -8178,7 +8969,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8190,7 +8981,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8203,7 +8994,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -8222,7 +9013,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8234,7 +9025,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8247,7 +9038,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -8267,7 +9058,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8279,7 +9070,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8292,7 +9083,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -8312,7 +9103,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8324,7 +9115,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8337,7 +9128,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -8357,7 +9148,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8369,7 +9160,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8382,7 +9173,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -8402,7 +9193,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8414,7 +9205,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8427,7 +9218,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -8447,7 +9238,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8459,7 +9250,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8472,7 +9263,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -8492,7 +9283,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8504,7 +9295,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8517,7 +9308,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -8546,7 +9337,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8558,7 +9349,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8571,7 +9362,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -8626,7 +9417,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8638,7 +9429,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8651,7 +9442,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -8733,7 +9524,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8745,7 +9536,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8758,7 +9549,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -8785,14 +9576,16 @@ func (x *BatchedError) GetDetail() *ErrorDetail {
 type AttachRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the process in the node's log and status, such as its host and process id. Maximum 256 bytes.
-	Process       string `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"`
+	Process string `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"`
+	// The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
+	StateHandlers *StateHandlers `protobuf:"bytes,2,opt,name=state_handlers,json=stateHandlers,proto3" json:"state_handlers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8804,7 +9597,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8817,7 +9610,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -8825,6 +9618,120 @@ func (x *AttachRequest) GetProcess() string {
 		return x.Process
 	}
 	return ""
+}
+
+func (x *AttachRequest) GetStateHandlers() *StateHandlers {
+	if x != nil {
+		return x.StateHandlers
+	}
+	return nil
+}
+
+type StateHandlers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Handlers      []*StateHandler        `protobuf:"bytes,1,rep,name=handlers,proto3" json:"handlers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StateHandlers) Reset() {
+	*x = StateHandlers{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateHandlers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateHandlers) ProtoMessage() {}
+
+func (x *StateHandlers) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
+func (*StateHandlers) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+}
+
+func (x *StateHandlers) GetHandlers() []*StateHandler {
+	if x != nil {
+		return x.Handlers
+	}
+	return nil
+}
+
+// A process's handler for the keys under one state prefix. It gets steps while the process has the role `owns`.
+type StateHandler struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Whether the handler takes alarms. Otherwise they wait for a process that does.
+	HandlesAlarm bool `protobuf:"varint,2,opt,name=handles_alarm,json=handlesAlarm,proto3" json:"handles_alarm,omitempty"`
+	// Milliseconds after which an alarm's attempt is canceled, and counts as failed. 0: 30,000.
+	AlarmTimeoutMs uint32 `protobuf:"varint,3,opt,name=alarm_timeout_ms,json=alarmTimeoutMs,proto3" json:"alarm_timeout_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *StateHandler) Reset() {
+	*x = StateHandler{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateHandler) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateHandler) ProtoMessage() {}
+
+func (x *StateHandler) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
+func (*StateHandler) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+}
+
+func (x *StateHandler) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *StateHandler) GetHandlesAlarm() bool {
+	if x != nil {
+		return x.HandlesAlarm
+	}
+	return false
+}
+
+func (x *StateHandler) GetAlarmTimeoutMs() uint32 {
+	if x != nil {
+		return x.AlarmTimeoutMs
+	}
+	return 0
 }
 
 type AttachResponse struct {
@@ -8845,13 +9752,15 @@ type AttachResponse struct {
 	ShardLockPrefix string `protobuf:"bytes,7,opt,name=shard_lock_prefix,json=shardLockPrefix,proto3" json:"shard_lock_prefix,omitempty"`
 	// Maximum bytes of a message and of a reply.
 	MaxMessageBytes uint32 `protobuf:"varint,8,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// True confirms AttachRequest.state_handlers. An older node ignores them: detach, and own no keys there.
+	RunsSteps     *bool `protobuf:"varint,9,opt,name=runs_steps,json=runsSteps,proto3,oneof" json:"runs_steps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8863,7 +9772,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8876,7 +9785,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -8935,6 +9844,13 @@ func (x *AttachResponse) GetMaxMessageBytes() uint32 {
 	return 0
 }
 
+func (x *AttachResponse) GetRunsSteps() bool {
+	if x != nil && x.RunsSteps != nil {
+		return *x.RunsSteps
+	}
+	return false
+}
+
 type RenewAttachmentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Id of the attachment.
@@ -8956,7 +9872,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8968,7 +9884,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8981,7 +9897,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -9044,7 +9960,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9056,7 +9972,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9069,7 +9985,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -9118,7 +10034,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9130,7 +10046,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9143,7 +10059,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -9194,7 +10110,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9206,7 +10122,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9219,7 +10135,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -9258,7 +10174,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9270,7 +10186,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9283,7 +10199,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -9343,7 +10259,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9355,7 +10271,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9368,7 +10284,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -9410,7 +10326,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9422,7 +10338,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9435,7 +10351,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -9499,15 +10415,17 @@ type Delivery struct {
 	// Pass this on in SendToOwnerRequest.callers.
 	Callers string `protobuf:"bytes,11,opt,name=callers,proto3" json:"callers,omitempty"`
 	// W3C trace context of the message. Empty if the message is not traced.
-	Traceparent   string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
-	Tracestate    string `protobuf:"bytes,13,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	Traceparent string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	Tracestate  string `protobuf:"bytes,13,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	// Present for a key under a state prefix. The delivery is then for that prefix's StateHandler.
+	Step          *StepInput `protobuf:"bytes,14,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9519,7 +10437,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9532,7 +10450,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -9626,11 +10544,220 @@ func (x *Delivery) GetTracestate() string {
 	return ""
 }
 
+func (x *Delivery) GetStep() *StepInput {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
+// What a handler of states gets besides the message.
+type StepInput struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The state prefix.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The key's stored value, which should be a JSON object. Absent: the key has no state.
+	State *string `protobuf:"bytes,2,opt,name=state,proto3,oneof" json:"state,omitempty"`
+	// Whether the key's alarm rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+	IsAlarm bool `protobuf:"varint,3,opt,name=is_alarm,json=isAlarm,proto3" json:"is_alarm,omitempty"`
+	// Time of the key's pending alarm. Absent if there is none, if it has failed, and while it rings.
+	AlarmTime     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=alarm_time,json=alarmTime,proto3" json:"alarm_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepInput) Reset() {
+	*x = StepInput{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepInput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepInput) ProtoMessage() {}
+
+func (x *StepInput) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
+func (*StepInput) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+}
+
+func (x *StepInput) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *StepInput) GetState() string {
+	if x != nil && x.State != nil {
+		return *x.State
+	}
+	return ""
+}
+
+func (x *StepInput) GetIsAlarm() bool {
+	if x != nil {
+		return x.IsAlarm
+	}
+	return false
+}
+
+func (x *StepInput) GetAlarmTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AlarmTime
+	}
+	return nil
+}
+
+// What a step changes. The node commits all of it before the sender gets the reply.
+type StepChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new state: a JSON object of at most 64 KiB. Absent: unchanged. A step that sets the alarm of a key without a
+	// state must give one.
+	State *string `protobuf:"bytes,1,opt,name=state,proto3,oneof" json:"state,omitempty"`
+	// Sets the alarm to this many milliseconds from now, in place of a pending one.
+	AlarmInMs *float64 `protobuf:"fixed64,2,opt,name=alarm_in_ms,json=alarmInMs,proto3,oneof" json:"alarm_in_ms,omitempty"`
+	// Removes the alarm. An alarm that rings is removed anyway, unless the step sets a new one.
+	CancelAlarm bool `protobuf:"varint,3,opt,name=cancel_alarm,json=cancelAlarm,proto3" json:"cancel_alarm,omitempty"`
+	// Deletes the state and the alarm. Excludes the other fields.
+	Delete        bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepChange) Reset() {
+	*x = StepChange{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepChange) ProtoMessage() {}
+
+func (x *StepChange) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
+func (*StepChange) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+}
+
+func (x *StepChange) GetState() string {
+	if x != nil && x.State != nil {
+		return *x.State
+	}
+	return ""
+}
+
+func (x *StepChange) GetAlarmInMs() float64 {
+	if x != nil && x.AlarmInMs != nil {
+		return *x.AlarmInMs
+	}
+	return 0
+}
+
+func (x *StepChange) GetCancelAlarm() bool {
+	if x != nil {
+		return x.CancelAlarm
+	}
+	return false
+}
+
+func (x *StepChange) GetDelete() bool {
+	if x != nil {
+		return x.Delete
+	}
+	return false
+}
+
+// A handler's refusal of a message.
+type Rejection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The handler's own code, such as `not_your_turn`: 1 to 64 letters, digits, `_`, `-` and `.`.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// The handler's text for people. Maximum 500 characters.
+	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rejection) Reset() {
+	*x = Rejection{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rejection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rejection) ProtoMessage() {}
+
+func (x *Rejection) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
+func (*Rejection) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+}
+
+func (x *Rejection) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Rejection) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 type FinishDeliveriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Id of the attachment.
 	Attachment string `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
-	// Maximum 256 results. Their replies together have at most 256 KiB, unless there is only one.
+	// Maximum 256 results. Their replies and states together have at most 256 KiB, unless there is only one.
 	Results       []*DeliveryResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9638,7 +10765,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9650,7 +10777,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9663,7 +10790,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -9689,14 +10816,18 @@ type DeliveryResult struct {
 	//	*DeliveryResult_Reply
 	//	*DeliveryResult_Failure
 	//	*DeliveryResult_Refused
-	Result        isDeliveryResult_Result `protobuf_oneof:"result"`
+	Result isDeliveryResult_Result `protobuf_oneof:"result"`
+	// With `failure`: the handler has rejected the message, and the sender gets `rejected`. An older node ignores this.
+	Rejection *Rejection `protobuf:"bytes,5,opt,name=rejection,proto3" json:"rejection,omitempty"`
+	// With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
+	Change        *StepChange `protobuf:"bytes,6,opt,name=change,proto3" json:"change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9708,7 +10839,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9721,7 +10852,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -9765,6 +10896,20 @@ func (x *DeliveryResult) GetRefused() bool {
 	return false
 }
 
+func (x *DeliveryResult) GetRejection() *Rejection {
+	if x != nil {
+		return x.Rejection
+	}
+	return nil
+}
+
+func (x *DeliveryResult) GetChange() *StepChange {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
 type isDeliveryResult_Result interface {
 	isDeliveryResult_Result()
 }
@@ -9798,7 +10943,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9810,7 +10955,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9823,7 +10968,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 type DetachRequest struct {
@@ -9838,7 +10983,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9850,7 +10995,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9863,7 +11008,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -9888,7 +11033,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9900,7 +11045,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9913,7 +11058,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 type LookUpSharderRequest struct {
@@ -9929,7 +11074,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9941,7 +11086,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9954,7 +11099,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -9988,7 +11133,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10000,7 +11145,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10013,7 +11158,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -10042,14 +11187,16 @@ type ErrorDetail struct {
 	// For `data_lost` and `out_of_reach`: the affected records of the spill store.
 	Lost *LostRecords `protobuf:"bytes,7,opt,name=lost,proto3" json:"lost,omitempty"`
 	// For `conflict`, and if the database cannot write one key: that key. Empty for other errors.
-	Key           string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
+	Key string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
+	// For `rejected`: the handler's code and text.
+	Rejection     *Rejection `protobuf:"bytes,9,opt,name=rejection,proto3" json:"rejection,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10061,7 +11208,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10074,7 +11221,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -10133,6 +11280,13 @@ func (x *ErrorDetail) GetKey() string {
 	return ""
 }
 
+func (x *ErrorDetail) GetRejection() *Rejection {
+	if x != nil {
+		return x.Rejection
+	}
+	return nil
+}
+
 // A range of record indices.
 type LostRecords struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -10146,7 +11300,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10158,7 +11312,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10171,7 +11325,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -10665,7 +11819,47 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"ShardOwner\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
-	"\x06shards\x18\x02 \x03(\rR\x06shards\"\x12\n" +
+	"\x06shards\x18\x02 \x03(\rR\x06shards\"\x16\n" +
+	"\x14StatePrefixesRequest\"3\n" +
+	"\x15StatePrefixesResponse\x12\x1a\n" +
+	"\bprefixes\x18\x01 \x03(\tR\bprefixes\"R\n" +
+	"\x15AddStatePrefixRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n" +
+	"\ftrim_history\x18\x02 \x01(\bR\vtrimHistory\".\n" +
+	"\x16AddStatePrefixResponse\x12\x14\n" +
+	"\x05added\x18\x01 \x01(\bR\x05added\"2\n" +
+	"\x18RemoveStatePrefixRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\"\x1b\n" +
+	"\x19RemoveStatePrefixResponse\"\x14\n" +
+	"\x12AlarmCountsRequest\"f\n" +
+	"\x13AlarmCountsResponse\x125\n" +
+	"\bprefixes\x18\x01 \x03(\v2\x19.hedgerow.v1.PrefixAlarmsR\bprefixes\x12\x18\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"l\n" +
+	"\fPrefixAlarms\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n" +
+	"\apending\x18\x02 \x01(\rR\apending\x12\x12\n" +
+	"\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n" +
+	"\x06failed\x18\x04 \x01(\rR\x06failed\"\x84\x01\n" +
+	"\rAlarmsRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n" +
+	"\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\"V\n" +
+	"\x0eAlarmsResponse\x120\n" +
+	"\x06alarms\x18\x01 \x03(\v2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xb0\x01\n" +
+	"\vAlarmStatus\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
+	"\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n" +
+	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n" +
+	"\battempts\x18\x04 \x01(\rR\battempts\x12\x14\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\"B\n" +
+	"\x12RetryAlarmsRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\"C\n" +
+	"\x13RetryAlarmsResponse\x12\x18\n" +
+	"\aretried\x18\x01 \x01(\rR\aretried\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x12\n" +
 	"\x10SchedulesRequest\"N\n" +
 	"\x11SchedulesResponse\x129\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\xe1\x02\n" +
@@ -10824,9 +12018,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fBatchedError\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x120\n" +
-	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\")\n" +
+	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"l\n" +
 	"\rAttachRequest\x12\x18\n" +
-	"\aprocess\x18\x01 \x01(\tR\aprocess\"\x9a\x02\n" +
+	"\aprocess\x18\x01 \x01(\tR\aprocess\x12A\n" +
+	"\x0estate_handlers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\"F\n" +
+	"\rStateHandlers\x125\n" +
+	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"u\n" +
+	"\fStateHandler\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n" +
+	"\rhandles_alarm\x18\x02 \x01(\bR\fhandlesAlarm\x12(\n" +
+	"\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\"\xcd\x02\n" +
 	"\x0eAttachResponse\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -10838,7 +12039,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"leaderLock\x12\x16\n" +
 	"\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n" +
 	"\x11shard_lock_prefix\x18\a \x01(\tR\x0fshardLockPrefix\x12*\n" +
-	"\x11max_message_bytes\x18\b \x01(\rR\x0fmaxMessageBytes\"\x8b\x02\n" +
+	"\x11max_message_bytes\x18\b \x01(\rR\x0fmaxMessageBytes\x12\"\n" +
+	"\n" +
+	"runs_steps\x18\t \x01(\bH\x00R\trunsSteps\x88\x01\x01B\r\n" +
+	"\v_runs_steps\"\x8b\x02\n" +
 	"\x16RenewAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -10888,7 +12092,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bcanceled\x18\x02 \x03(\x04R\bcanceled\x123\n" +
 	"\amembers\x18\x03 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\x12\x1b\n" +
 	"\trenew_now\x18\x04 \x01(\bR\brenewNow\x12\x10\n" +
-	"\x03gap\x18\x05 \x01(\bR\x03gap\"\xdc\x02\n" +
+	"\x03gap\x18\x05 \x01(\bR\x03gap\"\x88\x03\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n" +
@@ -10906,17 +12110,38 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vtraceparent\x18\f \x01(\tR\vtraceparent\x12\x1e\n" +
 	"\n" +
 	"tracestate\x18\r \x01(\tR\n" +
-	"tracestate\"p\n" +
+	"tracestate\x12*\n" +
+	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\"\x9e\x01\n" +
+	"\tStepInput\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
+	"\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n" +
+	"\bis_alarm\x18\x03 \x01(\bR\aisAlarm\x129\n" +
+	"\n" +
+	"alarm_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\talarmTimeB\b\n" +
+	"\x06_state\"\xa1\x01\n" +
+	"\n" +
+	"StepChange\x12\x19\n" +
+	"\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n" +
+	"\valarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n" +
+	"\fcancel_alarm\x18\x03 \x01(\bR\vcancelAlarm\x12\x16\n" +
+	"\x06delete\x18\x04 \x01(\bR\x06deleteB\b\n" +
+	"\x06_stateB\x0e\n" +
+	"\f_alarm_in_ms\"3\n" +
+	"\tRejection\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"p\n" +
 	"\x17FinishDeliveriesRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
 	"attachment\x125\n" +
-	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\x82\x01\n" +
+	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\xe9\x01\n" +
 	"\x0eDeliveryResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x05reply\x18\x02 \x01(\fH\x00R\x05reply\x12\x1a\n" +
 	"\afailure\x18\x03 \x01(\tH\x00R\afailure\x12\x1a\n" +
-	"\arefused\x18\x04 \x01(\bH\x00R\arefusedB\b\n" +
+	"\arefused\x18\x04 \x01(\bH\x00R\arefused\x124\n" +
+	"\trejection\x18\x05 \x01(\v2\x16.hedgerow.v1.RejectionR\trejection\x12/\n" +
+	"\x06change\x18\x06 \x01(\v2\x17.hedgerow.v1.StepChangeR\x06changeB\b\n" +
 	"\x06result\"\x1a\n" +
 	"\x18FinishDeliveriesResponse\"K\n" +
 	"\rDetachRequest\x12\x1e\n" +
@@ -10931,7 +12156,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vfor_reading\x18\x03 \x01(\bR\n" +
 	"forReading\"L\n" +
 	"\x15LookUpSharderResponse\x123\n" +
-	"\amembers\x18\x01 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\"\xfc\x01\n" +
+	"\amembers\x18\x01 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\"\xb2\x02\n" +
 	"\vErrorDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n" +
@@ -10940,17 +12165,24 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\breleased\x18\x05 \x01(\bR\breleased\x12\x1d\n" +
 	"\acurrent\x18\x06 \x01(\tH\x00R\acurrent\x88\x01\x01\x12,\n" +
 	"\x04lost\x18\a \x01(\v2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n" +
-	"\x03key\x18\b \x01(\tR\x03keyB\n" +
+	"\x03key\x18\b \x01(\tR\x03key\x124\n" +
+	"\trejection\x18\t \x01(\v2\x16.hedgerow.v1.RejectionR\trejectionB\n" +
 	"\n" +
 	"\b_current\"1\n" +
 	"\vLostRecords\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to*y\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to*p\n" +
+	"\n" +
+	"AlarmPhase\x12\x1b\n" +
+	"\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n" +
+	"\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n" +
+	"\x12ALARM_PHASE_FAILED\x10\x03*y\n" +
 	"\fDeliveryKind\x12\x1d\n" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x032\xc1\"\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\xbf&\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -10988,7 +12220,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"RevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n" +
 	"\fRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n" +
 	"\bStepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n" +
-	"\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n" +
+	"\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n" +
+	"\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a\".hedgerow.v1.StatePrefixesResponse\x12Y\n" +
+	"\x0eAddStatePrefix\x12\".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n" +
+	"\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n" +
+	"\vAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n" +
+	"\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n" +
+	"\vRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n" +
 	"\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n" +
 	"\fScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n" +
 	"\vRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n" +
@@ -11030,421 +12268,465 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 	return file_hedgerow_v1_hedgerow_proto_rawDescData
 }
 
-var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 157)
+var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 176)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
-	(DeliveryKind)(0),                // 0: hedgerow.v1.DeliveryKind
-	(*StatusRequest)(nil),            // 1: hedgerow.v1.StatusRequest
-	(*StatusResponse)(nil),           // 2: hedgerow.v1.StatusResponse
-	(*AttachReport)(nil),             // 3: hedgerow.v1.AttachReport
-	(*NodeProcesses)(nil),            // 4: hedgerow.v1.NodeProcesses
-	(*HandlerFailure)(nil),           // 5: hedgerow.v1.HandlerFailure
-	(*ProcessStatus)(nil),            // 6: hedgerow.v1.ProcessStatus
-	(*ClusterReport)(nil),            // 7: hedgerow.v1.ClusterReport
-	(*NodeReport)(nil),               // 8: hedgerow.v1.NodeReport
-	(*NodeCondition)(nil),            // 9: hedgerow.v1.NodeCondition
-	(*NodeRole)(nil),                 // 10: hedgerow.v1.NodeRole
-	(*ProcessLimits)(nil),            // 11: hedgerow.v1.ProcessLimits
-	(*NodeSettings)(nil),             // 12: hedgerow.v1.NodeSettings
-	(*MemberStatus)(nil),             // 13: hedgerow.v1.MemberStatus
-	(*WatchMembersRequest)(nil),      // 14: hedgerow.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),     // 15: hedgerow.v1.WatchMembersResponse
-	(*PutRequest)(nil),               // 16: hedgerow.v1.PutRequest
-	(*Fence)(nil),                    // 17: hedgerow.v1.Fence
-	(*PutResponse)(nil),              // 18: hedgerow.v1.PutResponse
-	(*TransactRequest)(nil),          // 19: hedgerow.v1.TransactRequest
-	(*KeyCondition)(nil),             // 20: hedgerow.v1.KeyCondition
-	(*KeyPut)(nil),                   // 21: hedgerow.v1.KeyPut
-	(*TransactResponse)(nil),         // 22: hedgerow.v1.TransactResponse
-	(*DeleteRequest)(nil),            // 23: hedgerow.v1.DeleteRequest
-	(*DeleteResponse)(nil),           // 24: hedgerow.v1.DeleteResponse
-	(*PurgeRequest)(nil),             // 25: hedgerow.v1.PurgeRequest
-	(*PurgeResponse)(nil),            // 26: hedgerow.v1.PurgeResponse
-	(*GetRequest)(nil),               // 27: hedgerow.v1.GetRequest
-	(*GetResponse)(nil),              // 28: hedgerow.v1.GetResponse
-	(*Entry)(nil),                    // 29: hedgerow.v1.Entry
-	(*ListRequest)(nil),              // 30: hedgerow.v1.ListRequest
-	(*ListResponse)(nil),             // 31: hedgerow.v1.ListResponse
-	(*KeysRequest)(nil),              // 32: hedgerow.v1.KeysRequest
-	(*KeysResponse)(nil),             // 33: hedgerow.v1.KeysResponse
-	(*KeyInfo)(nil),                  // 34: hedgerow.v1.KeyInfo
-	(*SendRequest)(nil),              // 35: hedgerow.v1.SendRequest
-	(*SendResponse)(nil),             // 36: hedgerow.v1.SendResponse
-	(*OwnerRequest)(nil),             // 37: hedgerow.v1.OwnerRequest
-	(*OwnerResponse)(nil),            // 38: hedgerow.v1.OwnerResponse
-	(*SendToOwnerRequest)(nil),       // 39: hedgerow.v1.SendToOwnerRequest
-	(*SendToOwnerResponse)(nil),      // 40: hedgerow.v1.SendToOwnerResponse
-	(*BroadcastRequest)(nil),         // 41: hedgerow.v1.BroadcastRequest
-	(*BroadcastResponse)(nil),        // 42: hedgerow.v1.BroadcastResponse
-	(*StreamToLeaderRequest)(nil),    // 43: hedgerow.v1.StreamToLeaderRequest
-	(*StreamToLeaderOpen)(nil),       // 44: hedgerow.v1.StreamToLeaderOpen
-	(*StreamToLeaderResponse)(nil),   // 45: hedgerow.v1.StreamToLeaderResponse
-	(*StreamBroadcastRequest)(nil),   // 46: hedgerow.v1.StreamBroadcastRequest
-	(*StreamBroadcastOpen)(nil),      // 47: hedgerow.v1.StreamBroadcastOpen
-	(*StreamBroadcastResponse)(nil),  // 48: hedgerow.v1.StreamBroadcastResponse
-	(*StreamFailure)(nil),            // 49: hedgerow.v1.StreamFailure
-	(*WatchLogRequest)(nil),          // 50: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),         // 51: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),       // 52: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),      // 53: hedgerow.v1.WatchPrefixResponse
-	(*PublishRequest)(nil),           // 54: hedgerow.v1.PublishRequest
-	(*TopicMessage)(nil),             // 55: hedgerow.v1.TopicMessage
-	(*PublishResponse)(nil),          // 56: hedgerow.v1.PublishResponse
-	(*SubscribeRequest)(nil),         // 57: hedgerow.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),        // 58: hedgerow.v1.SubscribeResponse
-	(*WatchFeedRequest)(nil),         // 59: hedgerow.v1.WatchFeedRequest
-	(*WatchFeedResponse)(nil),        // 60: hedgerow.v1.WatchFeedResponse
-	(*FeedItemsOpened)(nil),          // 61: hedgerow.v1.FeedItemsOpened
-	(*FeedFailure)(nil),              // 62: hedgerow.v1.FeedFailure
-	(*FeedItem)(nil),                 // 63: hedgerow.v1.FeedItem
-	(*ChangeFeedRequest)(nil),        // 64: hedgerow.v1.ChangeFeedRequest
-	(*ChangeFeedResponse)(nil),       // 65: hedgerow.v1.ChangeFeedResponse
-	(*HoldLockRequest)(nil),          // 66: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),         // 67: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),     // 68: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),    // 69: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),          // 70: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),         // 71: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),       // 72: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),      // 73: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),       // 74: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),      // 75: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),  // 76: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil), // 77: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),  // 78: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil), // 79: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),        // 80: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),       // 81: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),            // 82: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),           // 83: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),              // 84: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                 // 85: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),        // 86: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),       // 87: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),      // 88: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),     // 89: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),          // 90: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 91: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),            // 92: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),           // 93: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),               // 94: hedgerow.v1.ShardOwner
-	(*SchedulesRequest)(nil),         // 95: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),        // 96: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),           // 97: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                // 98: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),      // 99: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),     // 100: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),       // 101: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),      // 102: hedgerow.v1.RunScheduleResponse
-	(*PauseScheduleRequest)(nil),     // 103: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),    // 104: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),    // 105: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),   // 106: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),    // 107: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),   // 108: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),        // 109: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),       // 110: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),          // 111: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),         // 112: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),         // 113: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),        // 114: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),        // 115: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),              // 116: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),       // 117: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),              // 118: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                // 119: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),         // 120: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),        // 121: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),        // 122: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),       // 123: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),        // 124: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),       // 125: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),        // 126: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),       // 127: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),       // 128: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),      // 129: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),       // 130: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),      // 131: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),              // 132: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),            // 133: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),             // 134: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),            // 135: hedgerow.v1.AttachRequest
-	(*AttachResponse)(nil),           // 136: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),   // 137: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),             // 138: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),  // 139: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                   // 140: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),             // 141: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),   // 142: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),  // 143: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                 // 144: hedgerow.v1.Delivery
-	(*FinishDeliveriesRequest)(nil),  // 145: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),           // 146: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil), // 147: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),            // 148: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),           // 149: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),     // 150: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),    // 151: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),              // 152: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 153: hedgerow.v1.LostRecords
-	nil,                              // 154: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 155: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 156: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                              // 157: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),    // 158: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 159: google.protobuf.Duration
+	(AlarmPhase)(0),                   // 0: hedgerow.v1.AlarmPhase
+	(DeliveryKind)(0),                 // 1: hedgerow.v1.DeliveryKind
+	(*StatusRequest)(nil),             // 2: hedgerow.v1.StatusRequest
+	(*StatusResponse)(nil),            // 3: hedgerow.v1.StatusResponse
+	(*AttachReport)(nil),              // 4: hedgerow.v1.AttachReport
+	(*NodeProcesses)(nil),             // 5: hedgerow.v1.NodeProcesses
+	(*HandlerFailure)(nil),            // 6: hedgerow.v1.HandlerFailure
+	(*ProcessStatus)(nil),             // 7: hedgerow.v1.ProcessStatus
+	(*ClusterReport)(nil),             // 8: hedgerow.v1.ClusterReport
+	(*NodeReport)(nil),                // 9: hedgerow.v1.NodeReport
+	(*NodeCondition)(nil),             // 10: hedgerow.v1.NodeCondition
+	(*NodeRole)(nil),                  // 11: hedgerow.v1.NodeRole
+	(*ProcessLimits)(nil),             // 12: hedgerow.v1.ProcessLimits
+	(*NodeSettings)(nil),              // 13: hedgerow.v1.NodeSettings
+	(*MemberStatus)(nil),              // 14: hedgerow.v1.MemberStatus
+	(*WatchMembersRequest)(nil),       // 15: hedgerow.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),      // 16: hedgerow.v1.WatchMembersResponse
+	(*PutRequest)(nil),                // 17: hedgerow.v1.PutRequest
+	(*Fence)(nil),                     // 18: hedgerow.v1.Fence
+	(*PutResponse)(nil),               // 19: hedgerow.v1.PutResponse
+	(*TransactRequest)(nil),           // 20: hedgerow.v1.TransactRequest
+	(*KeyCondition)(nil),              // 21: hedgerow.v1.KeyCondition
+	(*KeyPut)(nil),                    // 22: hedgerow.v1.KeyPut
+	(*TransactResponse)(nil),          // 23: hedgerow.v1.TransactResponse
+	(*DeleteRequest)(nil),             // 24: hedgerow.v1.DeleteRequest
+	(*DeleteResponse)(nil),            // 25: hedgerow.v1.DeleteResponse
+	(*PurgeRequest)(nil),              // 26: hedgerow.v1.PurgeRequest
+	(*PurgeResponse)(nil),             // 27: hedgerow.v1.PurgeResponse
+	(*GetRequest)(nil),                // 28: hedgerow.v1.GetRequest
+	(*GetResponse)(nil),               // 29: hedgerow.v1.GetResponse
+	(*Entry)(nil),                     // 30: hedgerow.v1.Entry
+	(*ListRequest)(nil),               // 31: hedgerow.v1.ListRequest
+	(*ListResponse)(nil),              // 32: hedgerow.v1.ListResponse
+	(*KeysRequest)(nil),               // 33: hedgerow.v1.KeysRequest
+	(*KeysResponse)(nil),              // 34: hedgerow.v1.KeysResponse
+	(*KeyInfo)(nil),                   // 35: hedgerow.v1.KeyInfo
+	(*SendRequest)(nil),               // 36: hedgerow.v1.SendRequest
+	(*SendResponse)(nil),              // 37: hedgerow.v1.SendResponse
+	(*OwnerRequest)(nil),              // 38: hedgerow.v1.OwnerRequest
+	(*OwnerResponse)(nil),             // 39: hedgerow.v1.OwnerResponse
+	(*SendToOwnerRequest)(nil),        // 40: hedgerow.v1.SendToOwnerRequest
+	(*SendToOwnerResponse)(nil),       // 41: hedgerow.v1.SendToOwnerResponse
+	(*BroadcastRequest)(nil),          // 42: hedgerow.v1.BroadcastRequest
+	(*BroadcastResponse)(nil),         // 43: hedgerow.v1.BroadcastResponse
+	(*StreamToLeaderRequest)(nil),     // 44: hedgerow.v1.StreamToLeaderRequest
+	(*StreamToLeaderOpen)(nil),        // 45: hedgerow.v1.StreamToLeaderOpen
+	(*StreamToLeaderResponse)(nil),    // 46: hedgerow.v1.StreamToLeaderResponse
+	(*StreamBroadcastRequest)(nil),    // 47: hedgerow.v1.StreamBroadcastRequest
+	(*StreamBroadcastOpen)(nil),       // 48: hedgerow.v1.StreamBroadcastOpen
+	(*StreamBroadcastResponse)(nil),   // 49: hedgerow.v1.StreamBroadcastResponse
+	(*StreamFailure)(nil),             // 50: hedgerow.v1.StreamFailure
+	(*WatchLogRequest)(nil),           // 51: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),          // 52: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),        // 53: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),       // 54: hedgerow.v1.WatchPrefixResponse
+	(*PublishRequest)(nil),            // 55: hedgerow.v1.PublishRequest
+	(*TopicMessage)(nil),              // 56: hedgerow.v1.TopicMessage
+	(*PublishResponse)(nil),           // 57: hedgerow.v1.PublishResponse
+	(*SubscribeRequest)(nil),          // 58: hedgerow.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),         // 59: hedgerow.v1.SubscribeResponse
+	(*WatchFeedRequest)(nil),          // 60: hedgerow.v1.WatchFeedRequest
+	(*WatchFeedResponse)(nil),         // 61: hedgerow.v1.WatchFeedResponse
+	(*FeedItemsOpened)(nil),           // 62: hedgerow.v1.FeedItemsOpened
+	(*FeedFailure)(nil),               // 63: hedgerow.v1.FeedFailure
+	(*FeedItem)(nil),                  // 64: hedgerow.v1.FeedItem
+	(*ChangeFeedRequest)(nil),         // 65: hedgerow.v1.ChangeFeedRequest
+	(*ChangeFeedResponse)(nil),        // 66: hedgerow.v1.ChangeFeedResponse
+	(*HoldLockRequest)(nil),           // 67: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),          // 68: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),      // 69: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),     // 70: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),           // 71: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),          // 72: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),        // 73: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),       // 74: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),        // 75: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),       // 76: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),   // 77: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil),  // 78: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),   // 79: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil),  // 80: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),         // 81: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),        // 82: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),             // 83: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),            // 84: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),               // 85: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                  // 86: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),         // 87: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),        // 88: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),       // 89: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),      // 90: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),           // 91: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),          // 92: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),             // 93: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),            // 94: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),                // 95: hedgerow.v1.ShardOwner
+	(*StatePrefixesRequest)(nil),      // 96: hedgerow.v1.StatePrefixesRequest
+	(*StatePrefixesResponse)(nil),     // 97: hedgerow.v1.StatePrefixesResponse
+	(*AddStatePrefixRequest)(nil),     // 98: hedgerow.v1.AddStatePrefixRequest
+	(*AddStatePrefixResponse)(nil),    // 99: hedgerow.v1.AddStatePrefixResponse
+	(*RemoveStatePrefixRequest)(nil),  // 100: hedgerow.v1.RemoveStatePrefixRequest
+	(*RemoveStatePrefixResponse)(nil), // 101: hedgerow.v1.RemoveStatePrefixResponse
+	(*AlarmCountsRequest)(nil),        // 102: hedgerow.v1.AlarmCountsRequest
+	(*AlarmCountsResponse)(nil),       // 103: hedgerow.v1.AlarmCountsResponse
+	(*PrefixAlarms)(nil),              // 104: hedgerow.v1.PrefixAlarms
+	(*AlarmsRequest)(nil),             // 105: hedgerow.v1.AlarmsRequest
+	(*AlarmsResponse)(nil),            // 106: hedgerow.v1.AlarmsResponse
+	(*AlarmStatus)(nil),               // 107: hedgerow.v1.AlarmStatus
+	(*RetryAlarmsRequest)(nil),        // 108: hedgerow.v1.RetryAlarmsRequest
+	(*RetryAlarmsResponse)(nil),       // 109: hedgerow.v1.RetryAlarmsResponse
+	(*SchedulesRequest)(nil),          // 110: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),         // 111: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),            // 112: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                 // 113: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),       // 114: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),      // 115: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),        // 116: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),       // 117: hedgerow.v1.RunScheduleResponse
+	(*PauseScheduleRequest)(nil),      // 118: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),     // 119: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),     // 120: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),    // 121: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),     // 122: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),    // 123: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),         // 124: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),        // 125: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),           // 126: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),          // 127: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),          // 128: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),         // 129: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),         // 130: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),               // 131: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),        // 132: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),               // 133: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                 // 134: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),          // 135: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),         // 136: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),         // 137: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),        // 138: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),         // 139: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),        // 140: hedgerow.v1.SpillStatsResponse
+	(*BatchReadsRequest)(nil),         // 141: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),        // 142: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),        // 143: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),       // 144: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),        // 145: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),       // 146: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),               // 147: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),             // 148: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),              // 149: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),             // 150: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),             // 151: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),              // 152: hedgerow.v1.StateHandler
+	(*AttachResponse)(nil),            // 153: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),    // 154: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),              // 155: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),   // 156: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                    // 157: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),              // 158: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),    // 159: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),   // 160: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                  // 161: hedgerow.v1.Delivery
+	(*StepInput)(nil),                 // 162: hedgerow.v1.StepInput
+	(*StepChange)(nil),                // 163: hedgerow.v1.StepChange
+	(*Rejection)(nil),                 // 164: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),   // 165: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),            // 166: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),  // 167: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),             // 168: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),            // 169: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),      // 170: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),     // 171: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),               // 172: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),               // 173: hedgerow.v1.LostRecords
+	nil,                               // 174: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                               // 175: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                               // 176: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                               // 177: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),     // 178: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 179: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
-	13,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
-	12,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
-	7,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	158, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
-	3,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
-	4,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
-	6,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
-	5,   // 7: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	159, // 8: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
-	8,   // 9: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
-	9,   // 10: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	154, // 11: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
-	11,  // 12: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
-	10,  // 13: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	159, // 14: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
-	13,  // 15: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
-	17,  // 16: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	158, // 17: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	158, // 18: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
-	20,  // 19: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
-	21,  // 20: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
-	17,  // 21: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	158, // 22: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	159, // 23: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	158, // 24: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
-	17,  // 25: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	158, // 26: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	158, // 27: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
-	17,  // 28: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	158, // 29: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	158, // 30: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
-	29,  // 31: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	158, // 32: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	159, // 33: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
-	29,  // 34: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
-	34,  // 35: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	158, // 36: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	158, // 37: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	44,  // 38: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	155, // 39: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	47,  // 40: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	156, // 41: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	49,  // 42: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	29,  // 43: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
-	29,  // 44: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
-	49,  // 45: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	159, // 46: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	55,  // 47: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
-	63,  // 48: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	61,  // 49: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
-	51,  // 50: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
-	53,  // 51: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
-	58,  // 52: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
-	62,  // 53: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	152, // 54: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
-	50,  // 55: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
-	52,  // 56: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
-	57,  // 57: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
-	63,  // 58: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	159, // 59: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	159, // 60: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	159, // 61: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	159, // 62: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	159, // 63: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	159, // 64: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	159, // 65: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	159, // 66: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	159, // 67: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	159, // 68: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	159, // 69: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	159, // 70: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	84,  // 71: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	84,  // 72: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	85,  // 73: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	85,  // 74: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	159, // 75: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	159, // 76: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	158, // 77: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	85,  // 78: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	159, // 79: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	85,  // 80: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	159, // 81: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	94,  // 82: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	97,  // 83: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	158, // 84: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	158, // 85: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	98,  // 86: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	158, // 87: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	158, // 88: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	158, // 89: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	158, // 90: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	98,  // 91: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	98,  // 92: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	97,  // 93: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	97,  // 94: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	159, // 95: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	159, // 96: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	98,  // 97: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	159, // 98: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	159, // 99: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	98,  // 100: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	116, // 101: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	159, // 102: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	118, // 103: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	119, // 104: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	119, // 105: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	119, // 106: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	119, // 107: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	116, // 108: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	118, // 109: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	132, // 110: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	133, // 111: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	132, // 112: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	133, // 113: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	132, // 114: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	133, // 115: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	134, // 116: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	152, // 117: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	159, // 118: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	140, // 119: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	141, // 120: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	138, // 121: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	140, // 122: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	159, // 123: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	159, // 124: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	159, // 125: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	157, // 126: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	144, // 127: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	13,  // 128: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	0,   // 129: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	146, // 130: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	13,  // 131: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	153, // 132: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	1,   // 133: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	16,  // 134: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	19,  // 135: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	23,  // 136: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	25,  // 137: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	27,  // 138: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	32,  // 139: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	30,  // 140: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	35,  // 141: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	37,  // 142: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	39,  // 143: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	41,  // 144: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	43,  // 145: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	46,  // 146: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	14,  // 147: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	50,  // 148: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	52,  // 149: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	54,  // 150: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	57,  // 151: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	59,  // 152: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	64,  // 153: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	66,  // 154: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	68,  // 155: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	70,  // 156: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	72,  // 157: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	74,  // 158: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	76,  // 159: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	78,  // 160: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	80,  // 161: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	82,  // 162: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	86,  // 163: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	88,  // 164: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	90,  // 165: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	92,  // 166: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	95,  // 167: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	99,  // 168: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	101, // 169: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	103, // 170: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	105, // 171: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	107, // 172: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	109, // 173: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	111, // 174: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	113, // 175: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	115, // 176: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	120, // 177: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	122, // 178: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	124, // 179: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	126, // 180: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	128, // 181: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	130, // 182: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	135, // 183: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	137, // 184: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	142, // 185: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	145, // 186: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	148, // 187: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	150, // 188: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	2,   // 189: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	18,  // 190: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	22,  // 191: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	24,  // 192: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	26,  // 193: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	28,  // 194: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	33,  // 195: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	31,  // 196: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	36,  // 197: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	38,  // 198: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	40,  // 199: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	42,  // 200: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	45,  // 201: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	48,  // 202: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	15,  // 203: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	51,  // 204: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	53,  // 205: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	56,  // 206: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	58,  // 207: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	60,  // 208: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	65,  // 209: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	67,  // 210: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	69,  // 211: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	71,  // 212: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	73,  // 213: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	75,  // 214: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	77,  // 215: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	79,  // 216: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	81,  // 217: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	83,  // 218: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	87,  // 219: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	89,  // 220: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	91,  // 221: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	93,  // 222: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	96,  // 223: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	100, // 224: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	102, // 225: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	104, // 226: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	106, // 227: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	108, // 228: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	110, // 229: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	112, // 230: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	114, // 231: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	117, // 232: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	121, // 233: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	123, // 234: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	125, // 235: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	127, // 236: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	129, // 237: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	131, // 238: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	136, // 239: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	139, // 240: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	143, // 241: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	147, // 242: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	149, // 243: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	151, // 244: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	189, // [189:245] is the sub-list for method output_type
-	133, // [133:189] is the sub-list for method input_type
-	133, // [133:133] is the sub-list for extension type_name
-	133, // [133:133] is the sub-list for extension extendee
-	0,   // [0:133] is the sub-list for field type_name
+	14,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
+	13,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
+	8,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
+	178, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	4,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
+	5,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
+	7,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
+	6,   // 7: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
+	179, // 8: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	9,   // 9: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
+	10,  // 10: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
+	174, // 11: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	12,  // 12: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
+	11,  // 13: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
+	179, // 14: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	14,  // 15: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
+	18,  // 16: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
+	178, // 17: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	178, // 18: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	21,  // 19: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
+	22,  // 20: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
+	18,  // 21: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
+	178, // 22: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	179, // 23: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	178, // 24: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	18,  // 25: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
+	178, // 26: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	178, // 27: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	18,  // 28: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
+	178, // 29: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	178, // 30: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	30,  // 31: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
+	178, // 32: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	179, // 33: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	30,  // 34: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
+	35,  // 35: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
+	178, // 36: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	178, // 37: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	45,  // 38: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
+	175, // 39: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	48,  // 40: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
+	176, // 41: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	50,  // 42: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	30,  // 43: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
+	30,  // 44: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
+	50,  // 45: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
+	179, // 46: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	56,  // 47: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
+	64,  // 48: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	62,  // 49: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
+	52,  // 50: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
+	54,  // 51: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
+	59,  // 52: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
+	63,  // 53: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
+	172, // 54: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	51,  // 55: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
+	53,  // 56: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
+	58,  // 57: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
+	64,  // 58: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	179, // 59: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	179, // 60: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	179, // 61: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	179, // 62: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	179, // 63: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	179, // 64: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	179, // 65: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	179, // 66: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	179, // 67: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	179, // 68: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	179, // 69: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	179, // 70: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	85,  // 71: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	85,  // 72: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	86,  // 73: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	86,  // 74: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	179, // 75: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	179, // 76: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	178, // 77: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	86,  // 78: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	179, // 79: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	86,  // 80: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	179, // 81: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	95,  // 82: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	104, // 83: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
+	0,   // 84: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
+	107, // 85: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	0,   // 86: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
+	178, // 87: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	112, // 88: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	178, // 89: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	178, // 90: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	113, // 91: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	178, // 92: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	178, // 93: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	178, // 94: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	178, // 95: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	113, // 96: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	113, // 97: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	112, // 98: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	112, // 99: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	179, // 100: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	179, // 101: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	113, // 102: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	179, // 103: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	179, // 104: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	113, // 105: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	131, // 106: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	179, // 107: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	133, // 108: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	134, // 109: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	134, // 110: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	134, // 111: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	134, // 112: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	131, // 113: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	133, // 114: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	147, // 115: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	148, // 116: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	147, // 117: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	148, // 118: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	147, // 119: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	148, // 120: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	149, // 121: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	172, // 122: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	151, // 123: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	152, // 124: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	179, // 125: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	157, // 126: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	158, // 127: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	155, // 128: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	157, // 129: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	179, // 130: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	179, // 131: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	179, // 132: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	177, // 133: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	161, // 134: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	14,  // 135: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 136: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	162, // 137: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	178, // 138: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	166, // 139: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	164, // 140: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	163, // 141: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	14,  // 142: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	173, // 143: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	164, // 144: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	2,   // 145: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	17,  // 146: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	20,  // 147: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	24,  // 148: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	26,  // 149: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	28,  // 150: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	33,  // 151: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	31,  // 152: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	36,  // 153: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	38,  // 154: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	40,  // 155: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	42,  // 156: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	44,  // 157: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	47,  // 158: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	15,  // 159: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	51,  // 160: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	53,  // 161: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	55,  // 162: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	58,  // 163: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	60,  // 164: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	65,  // 165: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	67,  // 166: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	69,  // 167: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	71,  // 168: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	73,  // 169: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	75,  // 170: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	77,  // 171: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	79,  // 172: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	81,  // 173: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	83,  // 174: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	87,  // 175: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	89,  // 176: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	91,  // 177: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	93,  // 178: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	96,  // 179: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	98,  // 180: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	100, // 181: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	102, // 182: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	105, // 183: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	108, // 184: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	110, // 185: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	114, // 186: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	116, // 187: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	118, // 188: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	120, // 189: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	122, // 190: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	124, // 191: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	126, // 192: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	128, // 193: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	130, // 194: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	135, // 195: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	137, // 196: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	139, // 197: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	141, // 198: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	143, // 199: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	145, // 200: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	150, // 201: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	154, // 202: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	159, // 203: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	165, // 204: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	168, // 205: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	170, // 206: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	3,   // 207: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	19,  // 208: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	23,  // 209: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	25,  // 210: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	27,  // 211: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	29,  // 212: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	34,  // 213: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	32,  // 214: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	37,  // 215: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	39,  // 216: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	41,  // 217: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	43,  // 218: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	46,  // 219: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	49,  // 220: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	16,  // 221: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	52,  // 222: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	54,  // 223: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	57,  // 224: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	59,  // 225: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	61,  // 226: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	66,  // 227: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	68,  // 228: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	70,  // 229: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	72,  // 230: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	74,  // 231: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	76,  // 232: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	78,  // 233: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	80,  // 234: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	82,  // 235: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	84,  // 236: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	88,  // 237: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	90,  // 238: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	92,  // 239: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	94,  // 240: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	97,  // 241: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	99,  // 242: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	101, // 243: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	103, // 244: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	106, // 245: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	109, // 246: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	111, // 247: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	115, // 248: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	117, // 249: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	119, // 250: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	121, // 251: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	123, // 252: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	125, // 253: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	127, // 254: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	129, // 255: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	132, // 256: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	136, // 257: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	138, // 258: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	140, // 259: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	142, // 260: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	144, // 261: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	146, // 262: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	153, // 263: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	156, // 264: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	160, // 265: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	167, // 266: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	169, // 267: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	171, // 268: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	207, // [207:269] is the sub-list for method output_type
+	145, // [145:207] is the sub-list for method input_type
+	145, // [145:145] is the sub-list for extension type_name
+	145, // [145:145] is the sub-list for extension extendee
+	0,   // [0:145] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -11499,28 +12781,31 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[75].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[77].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[81].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[96].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[108].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[115].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[132].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[110].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[129].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[146].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[145].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[161].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[164].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[170].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   157,
+			NumEnums:      2,
+			NumMessages:   176,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

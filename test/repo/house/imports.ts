@@ -23,6 +23,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["semaphore"],
   ["claim-admin"],
   ["owners"],
+  ["states"],
   ["router"],
   ["schedules"],
   ["spill"],

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -377,6 +377,50 @@ class HedgerowService(Protocol):
         """
         Returns the shards of each node, as the called node knows them. Needs nodes with the option `--shards`, else
         `not_supported`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def state_prefixes(self, request: StatePrefixesRequest, ctx: RequestContext[StatePrefixesRequest, StatePrefixesResponse], /) -> StatePrefixesResponse:
+        """
+        Lists the prefixes whose keys have a state and an alarm.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def add_state_prefix(self, request: AddStatePrefixRequest, ctx: RequestContext[AddStatePrefixRequest, AddStatePrefixResponse], /) -> AddStatePrefixResponse:
+        """
+        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+        repeated call changes nothing.
+
+        - `invalid_argument`: the prefix is empty, or overlaps another one.
+        - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def remove_state_prefix(self, request: RemoveStatePrefixRequest, ctx: RequestContext[RemoveStatePrefixRequest, RemoveStatePrefixResponse], /) -> RemoveStatePrefixResponse:
+        """
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+
+        - `not_found`: there is no such prefix.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def alarm_counts(self, request: AlarmCountsRequest, ctx: RequestContext[AlarmCountsRequest, AlarmCountsResponse], /) -> AlarmCountsResponse:
+        """
+        Returns the leader's counts of alarms for each state prefix.
+
+        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def alarms(self, request: AlarmsRequest, ctx: RequestContext[AlarmsRequest, AlarmsResponse], /) -> AlarmsResponse:
+        """
+        Returns a page of the stored alarms, in the order of their keys.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def retry_alarms(self, request: RetryAlarmsRequest, ctx: RequestContext[RetryAlarmsRequest, RetryAlarmsResponse], /) -> RetryAlarmsResponse:
+        """
+        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -987,6 +1031,72 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.shards,
+                ),
+                "/hedgerow.v1.HedgerowService/StatePrefixes": Endpoint.unary(
+                    method=MethodInfo(
+                        name="StatePrefixes",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=StatePrefixesRequest,
+                        output=StatePrefixesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.state_prefixes,
+                ),
+                "/hedgerow.v1.HedgerowService/AddStatePrefix": Endpoint.unary(
+                    method=MethodInfo(
+                        name="AddStatePrefix",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AddStatePrefixRequest,
+                        output=AddStatePrefixResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.add_state_prefix,
+                ),
+                "/hedgerow.v1.HedgerowService/RemoveStatePrefix": Endpoint.unary(
+                    method=MethodInfo(
+                        name="RemoveStatePrefix",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=RemoveStatePrefixRequest,
+                        output=RemoveStatePrefixResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.remove_state_prefix,
+                ),
+                "/hedgerow.v1.HedgerowService/AlarmCounts": Endpoint.unary(
+                    method=MethodInfo(
+                        name="AlarmCounts",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AlarmCountsRequest,
+                        output=AlarmCountsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.alarm_counts,
+                ),
+                "/hedgerow.v1.HedgerowService/Alarms": Endpoint.unary(
+                    method=MethodInfo(
+                        name="Alarms",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AlarmsRequest,
+                        output=AlarmsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.alarms,
+                ),
+                "/hedgerow.v1.HedgerowService/RetryAlarms": Endpoint.unary(
+                    method=MethodInfo(
+                        name="RetryAlarms",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=RetryAlarmsRequest,
+                        output=RetryAlarmsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.retry_alarms,
                 ),
                 "/hedgerow.v1.HedgerowService/Schedules": Endpoint.unary(
                     method=MethodInfo(
@@ -2171,6 +2281,152 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def state_prefixes(
+        self,
+        request: StatePrefixesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> StatePrefixesResponse:
+        """
+        Lists the prefixes whose keys have a state and an alarm.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="StatePrefixes",
+                service_name="hedgerow.v1.HedgerowService",
+                input=StatePrefixesRequest,
+                output=StatePrefixesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def add_state_prefix(
+        self,
+        request: AddStatePrefixRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AddStatePrefixResponse:
+        """
+        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+        repeated call changes nothing.
+
+        - `invalid_argument`: the prefix is empty, or overlaps another one.
+        - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AddStatePrefix",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AddStatePrefixRequest,
+                output=AddStatePrefixResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def remove_state_prefix(
+        self,
+        request: RemoveStatePrefixRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RemoveStatePrefixResponse:
+        """
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+
+        - `not_found`: there is no such prefix.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RemoveStatePrefix",
+                service_name="hedgerow.v1.HedgerowService",
+                input=RemoveStatePrefixRequest,
+                output=RemoveStatePrefixResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def alarm_counts(
+        self,
+        request: AlarmCountsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AlarmCountsResponse:
+        """
+        Returns the leader's counts of alarms for each state prefix.
+
+        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AlarmCounts",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AlarmCountsRequest,
+                output=AlarmCountsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def alarms(
+        self,
+        request: AlarmsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AlarmsResponse:
+        """
+        Returns a page of the stored alarms, in the order of their keys.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Alarms",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AlarmsRequest,
+                output=AlarmsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def retry_alarms(
+        self,
+        request: RetryAlarmsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RetryAlarmsResponse:
+        """
+        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RetryAlarms",
+                service_name="hedgerow.v1.HedgerowService",
+                input=RetryAlarmsRequest,
+                output=RetryAlarmsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     async def schedules(
         self,
         request: SchedulesRequest,
@@ -3112,6 +3368,50 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def state_prefixes(self, request: StatePrefixesRequest, ctx: RequestContext[StatePrefixesRequest, StatePrefixesResponse], /) -> StatePrefixesResponse:
+        """
+        Lists the prefixes whose keys have a state and an alarm.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def add_state_prefix(self, request: AddStatePrefixRequest, ctx: RequestContext[AddStatePrefixRequest, AddStatePrefixResponse], /) -> AddStatePrefixResponse:
+        """
+        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+        repeated call changes nothing.
+
+        - `invalid_argument`: the prefix is empty, or overlaps another one.
+        - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def remove_state_prefix(self, request: RemoveStatePrefixRequest, ctx: RequestContext[RemoveStatePrefixRequest, RemoveStatePrefixResponse], /) -> RemoveStatePrefixResponse:
+        """
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+
+        - `not_found`: there is no such prefix.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def alarm_counts(self, request: AlarmCountsRequest, ctx: RequestContext[AlarmCountsRequest, AlarmCountsResponse], /) -> AlarmCountsResponse:
+        """
+        Returns the leader's counts of alarms for each state prefix.
+
+        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def alarms(self, request: AlarmsRequest, ctx: RequestContext[AlarmsRequest, AlarmsResponse], /) -> AlarmsResponse:
+        """
+        Returns a page of the stored alarms, in the order of their keys.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def retry_alarms(self, request: RetryAlarmsRequest, ctx: RequestContext[RetryAlarmsRequest, RetryAlarmsResponse], /) -> RetryAlarmsResponse:
+        """
+        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def schedules(self, request: SchedulesRequest, ctx: RequestContext[SchedulesRequest, SchedulesResponse], /) -> SchedulesResponse:
         """
         Lists the schedules of the cluster, each with its next time and its last 10 runs.
@@ -3717,6 +4017,72 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.shards,
+                ),
+                "/hedgerow.v1.HedgerowService/StatePrefixes": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="StatePrefixes",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=StatePrefixesRequest,
+                        output=StatePrefixesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.state_prefixes,
+                ),
+                "/hedgerow.v1.HedgerowService/AddStatePrefix": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="AddStatePrefix",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AddStatePrefixRequest,
+                        output=AddStatePrefixResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.add_state_prefix,
+                ),
+                "/hedgerow.v1.HedgerowService/RemoveStatePrefix": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="RemoveStatePrefix",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=RemoveStatePrefixRequest,
+                        output=RemoveStatePrefixResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.remove_state_prefix,
+                ),
+                "/hedgerow.v1.HedgerowService/AlarmCounts": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="AlarmCounts",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AlarmCountsRequest,
+                        output=AlarmCountsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.alarm_counts,
+                ),
+                "/hedgerow.v1.HedgerowService/Alarms": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="Alarms",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AlarmsRequest,
+                        output=AlarmsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.alarms,
+                ),
+                "/hedgerow.v1.HedgerowService/RetryAlarms": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="RetryAlarms",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=RetryAlarmsRequest,
+                        output=RetryAlarmsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.retry_alarms,
                 ),
                 "/hedgerow.v1.HedgerowService/Schedules": EndpointSync.unary(
                     method=MethodInfo(
@@ -4895,6 +5261,152 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.HedgerowService",
                 input=ShardsRequest,
                 output=ShardsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def state_prefixes(
+        self,
+        request: StatePrefixesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> StatePrefixesResponse:
+        """
+        Lists the prefixes whose keys have a state and an alarm.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="StatePrefixes",
+                service_name="hedgerow.v1.HedgerowService",
+                input=StatePrefixesRequest,
+                output=StatePrefixesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def add_state_prefix(
+        self,
+        request: AddStatePrefixRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AddStatePrefixResponse:
+        """
+        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+        repeated call changes nothing.
+
+        - `invalid_argument`: the prefix is empty, or overlaps another one.
+        - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AddStatePrefix",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AddStatePrefixRequest,
+                output=AddStatePrefixResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def remove_state_prefix(
+        self,
+        request: RemoveStatePrefixRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RemoveStatePrefixResponse:
+        """
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+
+        - `not_found`: there is no such prefix.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RemoveStatePrefix",
+                service_name="hedgerow.v1.HedgerowService",
+                input=RemoveStatePrefixRequest,
+                output=RemoveStatePrefixResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def alarm_counts(
+        self,
+        request: AlarmCountsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AlarmCountsResponse:
+        """
+        Returns the leader's counts of alarms for each state prefix.
+
+        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AlarmCounts",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AlarmCountsRequest,
+                output=AlarmCountsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def alarms(
+        self,
+        request: AlarmsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AlarmsResponse:
+        """
+        Returns a page of the stored alarms, in the order of their keys.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Alarms",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AlarmsRequest,
+                output=AlarmsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def retry_alarms(
+        self,
+        request: RetryAlarmsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RetryAlarmsResponse:
+        """
+        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RetryAlarms",
+                service_name="hedgerow.v1.HedgerowService",
+                input=RetryAlarmsRequest,
+                output=RetryAlarmsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

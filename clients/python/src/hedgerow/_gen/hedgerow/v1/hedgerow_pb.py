@@ -4385,6 +4385,506 @@ class ShardOwner(Message[_ShardOwnerFields]):
         address: str
         shards: list[int]
 
+_StatePrefixesRequestFields: TypeAlias = NoReturn
+
+class StatePrefixesRequest(Message[_StatePrefixesRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.StatePrefixesRequest
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_StatePrefixesResponseFields: TypeAlias = Literal["prefixes"]
+
+class StatePrefixesResponse(Message[_StatePrefixesResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.StatePrefixesResponse
+    ```
+
+    Attributes:
+        prefixes:
+            The prefixes, sorted.
+
+            ```proto
+            repeated string prefixes = 1;
+            ```
+    """
+
+    __slots__ = ("prefixes",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefixes: list[str] | None = None,
+        ) -> None:
+            pass
+
+        prefixes: list[str]
+
+_AddStatePrefixRequestFields: TypeAlias = Literal["prefix", "trim_history"]
+
+class AddStatePrefixRequest(Message[_AddStatePrefixRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.AddStatePrefixRequest
+    ```
+
+    Attributes:
+        prefix:
+            ```proto
+            string prefix = 1;
+            ```
+        trim_history:
+            Confirms that the older versions of existing keys may be deleted.
+
+            ```proto
+            bool trim_history = 2;
+            ```
+    """
+
+    __slots__ = ("prefix", "trim_history")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            trim_history: bool = False,
+        ) -> None:
+            pass
+
+        prefix: str
+        trim_history: bool
+
+_AddStatePrefixResponseFields: TypeAlias = Literal["added"]
+
+class AddStatePrefixResponse(Message[_AddStatePrefixResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.AddStatePrefixResponse
+    ```
+
+    Attributes:
+        added:
+            False if the prefix existed already.
+
+            ```proto
+            bool added = 1;
+            ```
+    """
+
+    __slots__ = ("added",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            added: bool = False,
+        ) -> None:
+            pass
+
+        added: bool
+
+_RemoveStatePrefixRequestFields: TypeAlias = Literal["prefix"]
+
+class RemoveStatePrefixRequest(Message[_RemoveStatePrefixRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.RemoveStatePrefixRequest
+    ```
+
+    Attributes:
+        prefix:
+            ```proto
+            string prefix = 1;
+            ```
+    """
+
+    __slots__ = ("prefix",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+        ) -> None:
+            pass
+
+        prefix: str
+
+_RemoveStatePrefixResponseFields: TypeAlias = NoReturn
+
+class RemoveStatePrefixResponse(Message[_RemoveStatePrefixResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.RemoveStatePrefixResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_AlarmCountsRequestFields: TypeAlias = NoReturn
+
+class AlarmCountsRequest(Message[_AlarmCountsRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.AlarmCountsRequest
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_AlarmCountsResponseFields: TypeAlias = Literal["prefixes", "partial"]
+
+class AlarmCountsResponse(Message[_AlarmCountsResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.AlarmCountsResponse
+    ```
+
+    Attributes:
+        prefixes:
+            One element for each state prefix, sorted.
+
+            ```proto
+            repeated hedgerow.v1.PrefixAlarms prefixes = 1;
+            ```
+        partial:
+            Whether the leader still reads the alarms, so the counts may be too low.
+
+            ```proto
+            bool partial = 2;
+            ```
+    """
+
+    __slots__ = ("prefixes", "partial")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefixes: list[PrefixAlarms] | None = None,
+            partial: bool = False,
+        ) -> None:
+            pass
+
+        prefixes: list[PrefixAlarms]
+        partial: bool
+
+_PrefixAlarmsFields: TypeAlias = Literal["prefix", "pending", "late", "failed"]
+
+class PrefixAlarms(Message[_PrefixAlarmsFields]):
+    """
+    The alarms under one state prefix.
+
+    ```proto
+    message hedgerow.v1.PrefixAlarms
+    ```
+
+    Attributes:
+        prefix:
+            ```proto
+            string prefix = 1;
+            ```
+        pending:
+            Number of alarms that will ring, including the late ones.
+
+            ```proto
+            uint32 pending = 2;
+            ```
+        late:
+            Number of alarms that have been due for over 10 seconds.
+
+            ```proto
+            uint32 late = 3;
+            ```
+        failed:
+            Number of alarms that ring no more until RetryAlarms.
+
+            ```proto
+            uint32 failed = 4;
+            ```
+    """
+
+    __slots__ = ("prefix", "pending", "late", "failed")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            pending: int = 0,
+            late: int = 0,
+            failed: int = 0,
+        ) -> None:
+            pass
+
+        prefix: str
+        pending: int
+        late: int
+        failed: int
+
+_AlarmsRequestFields: TypeAlias = Literal["prefix", "phases", "after", "limit"]
+
+class AlarmsRequest(Message[_AlarmsRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.AlarmsRequest
+    ```
+
+    Attributes:
+        prefix:
+            Only the alarms of keys that begin with this text. Empty: all.
+
+            ```proto
+            string prefix = 1;
+            ```
+        phases:
+            Only the alarms in one of these phases. Empty: all.
+
+            ```proto
+            repeated hedgerow.v1.AlarmPhase phases = 2 [packed = true];
+            ```
+        after:
+            `next` of the previous page. Empty: the first page.
+
+            ```proto
+            string after = 3;
+            ```
+        limit:
+            Maximum alarms in the response, at most 1,000. 0: 100.
+
+            ```proto
+            uint32 limit = 4;
+            ```
+    """
+
+    __slots__ = ("prefix", "phases", "after", "limit")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            phases: list[AlarmPhase] | None = None,
+            after: str = "",
+            limit: int = 0,
+        ) -> None:
+            pass
+
+        prefix: str
+        phases: list[AlarmPhase]
+        after: str
+        limit: int
+
+_AlarmsResponseFields: TypeAlias = Literal["alarms", "next"]
+
+class AlarmsResponse(Message[_AlarmsResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.AlarmsResponse
+    ```
+
+    Attributes:
+        alarms:
+            The alarms. A page may be empty although more pages follow.
+
+            ```proto
+            repeated hedgerow.v1.AlarmStatus alarms = 1;
+            ```
+        next:
+            Pass this as `after` for the next page. Empty: this is the last page.
+
+            ```proto
+            string next = 2;
+            ```
+    """
+
+    __slots__ = ("alarms", "next")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            alarms: list[AlarmStatus] | None = None,
+            next: str = "",
+        ) -> None:
+            pass
+
+        alarms: list[AlarmStatus]
+        next: str
+
+_AlarmStatusFields: TypeAlias = Literal["key", "phase", "time", "attempts", "error"]
+
+class AlarmStatus(Message[_AlarmStatusFields]):
+    """
+    The alarm of one key.
+
+    ```proto
+    message hedgerow.v1.AlarmStatus
+    ```
+
+    Attributes:
+        key:
+            The key of the state.
+
+            ```proto
+            string key = 1;
+            ```
+        phase:
+            ```proto
+            hedgerow.v1.AlarmPhase phase = 2;
+            ```
+        time:
+            Time of the next attempt. Absent if the alarm has failed.
+
+            ```proto
+            optional google.protobuf.Timestamp time = 3;
+            ```
+        attempts:
+            Number of attempts that have begun.
+
+            ```proto
+            uint32 attempts = 4;
+            ```
+        error:
+            The error of the last failed attempt. Empty: none.
+
+            ```proto
+            string error = 5;
+            ```
+    """
+
+    __slots__ = ("key", "phase", "time", "attempts", "error")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            key: str = "",
+            phase: AlarmPhase | None = None,
+            time: Timestamp | None = None,
+            attempts: int = 0,
+            error: str = "",
+        ) -> None:
+            pass
+
+        key: str
+        phase: AlarmPhase
+        time: Timestamp | None
+        attempts: int
+        error: str
+
+_RetryAlarmsRequestFields: TypeAlias = Literal["prefix", "after"]
+
+class RetryAlarmsRequest(Message[_RetryAlarmsRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.RetryAlarmsRequest
+    ```
+
+    Attributes:
+        prefix:
+            Only the alarms of keys that begin with this text. Empty: all.
+
+            ```proto
+            string prefix = 1;
+            ```
+        after:
+            `next` of the previous page. Empty: the first page.
+
+            ```proto
+            string after = 2;
+            ```
+    """
+
+    __slots__ = ("prefix", "after")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            after: str = "",
+        ) -> None:
+            pass
+
+        prefix: str
+        after: str
+
+_RetryAlarmsResponseFields: TypeAlias = Literal["retried", "next"]
+
+class RetryAlarmsResponse(Message[_RetryAlarmsResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.RetryAlarmsResponse
+    ```
+
+    Attributes:
+        retried:
+            Number of alarms that this call has made due.
+
+            ```proto
+            uint32 retried = 1;
+            ```
+        next:
+            Pass this as `after` for the next page. Empty: this is the last page.
+
+            ```proto
+            string next = 2;
+            ```
+    """
+
+    __slots__ = ("retried", "next")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            retried: int = 0,
+            next: str = "",
+        ) -> None:
+            pass
+
+        retried: int
+        next: str
+
 _SchedulesRequestFields: TypeAlias = NoReturn
 
 class SchedulesRequest(Message[_SchedulesRequestFields]):
@@ -6028,7 +6528,7 @@ class BatchedError(Message[_BatchedErrorFields]):
         message: str
         detail: ErrorDetail | None
 
-_AttachRequestFields: TypeAlias = Literal["process"]
+_AttachRequestFields: TypeAlias = Literal["process", "state_handlers"]
 
 class AttachRequest(Message[_AttachRequestFields]):
     """
@@ -6043,9 +6543,15 @@ class AttachRequest(Message[_AttachRequestFields]):
             ```proto
             string process = 1;
             ```
+        state_handlers:
+            The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
+
+            ```proto
+            optional hedgerow.v1.StateHandlers state_handlers = 2;
+            ```
     """
 
-    __slots__ = ("process",)
+    __slots__ = ("process", "state_handlers")
 
     if TYPE_CHECKING:
 
@@ -6053,12 +6559,88 @@ class AttachRequest(Message[_AttachRequestFields]):
             self,
             *,
             process: str = "",
+            state_handlers: StateHandlers | None = None,
         ) -> None:
             pass
 
         process: str
+        state_handlers: StateHandlers | None
 
-_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes"]
+_StateHandlersFields: TypeAlias = Literal["handlers"]
+
+class StateHandlers(Message[_StateHandlersFields]):
+    """
+    ```proto
+    message hedgerow.v1.StateHandlers
+    ```
+
+    Attributes:
+        handlers:
+            ```proto
+            repeated hedgerow.v1.StateHandler handlers = 1;
+            ```
+    """
+
+    __slots__ = ("handlers",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            handlers: list[StateHandler] | None = None,
+        ) -> None:
+            pass
+
+        handlers: list[StateHandler]
+
+_StateHandlerFields: TypeAlias = Literal["prefix", "handles_alarm", "alarm_timeout_ms"]
+
+class StateHandler(Message[_StateHandlerFields]):
+    """
+    A process's handler for the keys under one state prefix. It gets steps while the process has the role `owns`.
+
+    ```proto
+    message hedgerow.v1.StateHandler
+    ```
+
+    Attributes:
+        prefix:
+            ```proto
+            string prefix = 1;
+            ```
+        handles_alarm:
+            Whether the handler takes alarms. Otherwise they wait for a process that does.
+
+            ```proto
+            bool handles_alarm = 2;
+            ```
+        alarm_timeout_ms:
+            Milliseconds after which an alarm's attempt is canceled, and counts as failed. 0: 30,000.
+
+            ```proto
+            uint32 alarm_timeout_ms = 3;
+            ```
+    """
+
+    __slots__ = ("prefix", "handles_alarm", "alarm_timeout_ms")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            handles_alarm: bool = False,
+            alarm_timeout_ms: int = 0,
+        ) -> None:
+            pass
+
+        prefix: str
+        handles_alarm: bool
+        alarm_timeout_ms: int
+
+_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps"]
 
 class AttachResponse(Message[_AttachResponseFields]):
     """
@@ -6115,9 +6697,15 @@ class AttachResponse(Message[_AttachResponseFields]):
             ```proto
             uint32 max_message_bytes = 8;
             ```
+        runs_steps:
+            True confirms AttachRequest.state_handlers. An older node ignores them: detach, and own no keys there.
+
+            ```proto
+            optional bool runs_steps = 9;
+            ```
     """
 
-    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes")
+    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps")
 
     if TYPE_CHECKING:
 
@@ -6132,6 +6720,7 @@ class AttachResponse(Message[_AttachResponseFields]):
             shards: int = 0,
             shard_lock_prefix: str = "",
             max_message_bytes: int = 0,
+            runs_steps: bool | None = None,
         ) -> None:
             pass
 
@@ -6143,6 +6732,7 @@ class AttachResponse(Message[_AttachResponseFields]):
         shards: int
         shard_lock_prefix: str
         max_message_bytes: int
+        runs_steps: bool
 
 _RenewAttachmentRequestFields: TypeAlias = Literal["attachment", "sequence", "applied", "in_use", "roles", "task_failures"]
 
@@ -6556,7 +7146,7 @@ class WatchAttachmentResponse(Message[_WatchAttachmentResponseFields]):
         renew_now: bool
         gap: bool
 
-_DeliveryFields: TypeAlias = Literal["number", "kind", "data", "id", "attempt", "from", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate"]
+_DeliveryFields: TypeAlias = Literal["number", "kind", "data", "id", "attempt", "from", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate", "step"]
 
 class Delivery(Message[_DeliveryFields]):
     """
@@ -6642,9 +7232,15 @@ class Delivery(Message[_DeliveryFields]):
             ```proto
             string tracestate = 13;
             ```
+        step:
+            Present for a key under a state prefix. The delivery is then for that prefix's StateHandler.
+
+            ```proto
+            optional hedgerow.v1.StepInput step = 14;
+            ```
     """
 
-    __slots__ = ("number", "kind", "data", "id", "attempt", "from_", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate")
+    __slots__ = ("number", "kind", "data", "id", "attempt", "from_", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate", "step")
 
     if TYPE_CHECKING:
 
@@ -6664,6 +7260,7 @@ class Delivery(Message[_DeliveryFields]):
             callers: str = "",
             traceparent: str = "",
             tracestate: str = "",
+            step: StepInput | None = None,
         ) -> None:
             pass
 
@@ -6680,6 +7277,160 @@ class Delivery(Message[_DeliveryFields]):
         callers: str
         traceparent: str
         tracestate: str
+        step: StepInput | None
+
+_StepInputFields: TypeAlias = Literal["prefix", "state", "is_alarm", "alarm_time"]
+
+class StepInput(Message[_StepInputFields]):
+    """
+    What a handler of states gets besides the message.
+
+    ```proto
+    message hedgerow.v1.StepInput
+    ```
+
+    Attributes:
+        prefix:
+            The state prefix.
+
+            ```proto
+            string prefix = 1;
+            ```
+        state:
+            The key's stored value, which should be a JSON object. Absent: the key has no state.
+
+            ```proto
+            optional string state = 2;
+            ```
+        is_alarm:
+            Whether the key's alarm rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+
+            ```proto
+            bool is_alarm = 3;
+            ```
+        alarm_time:
+            Time of the key's pending alarm. Absent if there is none, if it has failed, and while it rings.
+
+            ```proto
+            optional google.protobuf.Timestamp alarm_time = 4;
+            ```
+    """
+
+    __slots__ = ("prefix", "state", "is_alarm", "alarm_time")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            state: str | None = None,
+            is_alarm: bool = False,
+            alarm_time: Timestamp | None = None,
+        ) -> None:
+            pass
+
+        prefix: str
+        state: str
+        is_alarm: bool
+        alarm_time: Timestamp | None
+
+_StepChangeFields: TypeAlias = Literal["state", "alarm_in_ms", "cancel_alarm", "delete"]
+
+class StepChange(Message[_StepChangeFields]):
+    """
+    What a step changes. The node commits all of it before the sender gets the reply.
+
+    ```proto
+    message hedgerow.v1.StepChange
+    ```
+
+    Attributes:
+        state:
+            The new state: a JSON object of at most 64 KiB. Absent: unchanged. A step that sets the alarm of a key without a
+            state must give one.
+
+            ```proto
+            optional string state = 1;
+            ```
+        alarm_in_ms:
+            Sets the alarm to this many milliseconds from now, in place of a pending one.
+
+            ```proto
+            optional double alarm_in_ms = 2;
+            ```
+        cancel_alarm:
+            Removes the alarm. An alarm that rings is removed anyway, unless the step sets a new one.
+
+            ```proto
+            bool cancel_alarm = 3;
+            ```
+        delete:
+            Deletes the state and the alarm. Excludes the other fields.
+
+            ```proto
+            bool delete = 4;
+            ```
+    """
+
+    __slots__ = ("state", "alarm_in_ms", "cancel_alarm", "delete")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            state: str | None = None,
+            alarm_in_ms: float | None = None,
+            cancel_alarm: bool = False,
+            delete: bool = False,
+        ) -> None:
+            pass
+
+        state: str
+        alarm_in_ms: float
+        cancel_alarm: bool
+        delete: bool
+
+_RejectionFields: TypeAlias = Literal["code", "text"]
+
+class Rejection(Message[_RejectionFields]):
+    """
+    A handler's refusal of a message.
+
+    ```proto
+    message hedgerow.v1.Rejection
+    ```
+
+    Attributes:
+        code:
+            The handler's own code, such as `not_your_turn`: 1 to 64 letters, digits, `_`, `-` and `.`.
+
+            ```proto
+            string code = 1;
+            ```
+        text:
+            The handler's text for people. Maximum 500 characters.
+
+            ```proto
+            string text = 2;
+            ```
+    """
+
+    __slots__ = ("code", "text")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            code: str = "",
+            text: str = "",
+        ) -> None:
+            pass
+
+        code: str
+        text: str
 
 _FinishDeliveriesRequestFields: TypeAlias = Literal["attachment", "results"]
 
@@ -6697,7 +7448,7 @@ class FinishDeliveriesRequest(Message[_FinishDeliveriesRequestFields]):
             string attachment = 1;
             ```
         results:
-            Maximum 256 results. Their replies together have at most 256 KiB, unless there is only one.
+            Maximum 256 results. Their replies and states together have at most 256 KiB, unless there is only one.
 
             ```proto
             repeated hedgerow.v1.DeliveryResult results = 2;
@@ -6719,7 +7470,7 @@ class FinishDeliveriesRequest(Message[_FinishDeliveriesRequestFields]):
         attachment: str
         results: list[DeliveryResult]
 
-_DeliveryResultFields: TypeAlias = Literal["number", "reply", "failure", "refused"]
+_DeliveryResultFields: TypeAlias = Literal["number", "reply", "failure", "refused", "rejection", "change"]
 
 class DeliveryResult(Message[_DeliveryResultFields]):
     """
@@ -6738,9 +7489,21 @@ class DeliveryResult(Message[_DeliveryResultFields]):
             ```proto
             oneof result
             ```
+        rejection:
+            With `failure`: the handler has rejected the message, and the sender gets `rejected`. An older node ignores this.
+
+            ```proto
+            optional hedgerow.v1.Rejection rejection = 5;
+            ```
+        change:
+            With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
+
+            ```proto
+            optional hedgerow.v1.StepChange change = 6;
+            ```
     """
 
-    __slots__ = ("number", "result")
+    __slots__ = ("number", "rejection", "change", "result")
 
     if TYPE_CHECKING:
 
@@ -6749,11 +7512,15 @@ class DeliveryResult(Message[_DeliveryResultFields]):
             *,
             number: int = 0,
             result: Oneof[Literal["reply"], bytes] | Oneof[Literal["failure"], str] | Oneof[Literal["refused"], bool] | None = None,
+            rejection: Rejection | None = None,
+            change: StepChange | None = None,
         ) -> None:
             pass
 
         number: int
         result: Oneof[Literal["reply"], bytes] | Oneof[Literal["failure"], str] | Oneof[Literal["refused"], bool] | None
+        rejection: Rejection | None
+        change: StepChange | None
 
 _FinishDeliveriesResponseFields: TypeAlias = NoReturn
 
@@ -6903,7 +7670,7 @@ class LookUpSharderResponse(Message[_LookUpSharderResponseFields]):
 
         members: list[MemberStatus]
 
-_ErrorDetailFields: TypeAlias = Literal["code", "leader", "token", "retry_delay_ms", "released", "current", "lost", "key"]
+_ErrorDetailFields: TypeAlias = Literal["code", "leader", "token", "retry_delay_ms", "released", "current", "lost", "key", "rejection"]
 
 class ErrorDetail(Message[_ErrorDetailFields]):
     """
@@ -6963,9 +7730,15 @@ class ErrorDetail(Message[_ErrorDetailFields]):
             ```proto
             string key = 8;
             ```
+        rejection:
+            For `rejected`: the handler's code and text.
+
+            ```proto
+            optional hedgerow.v1.Rejection rejection = 9;
+            ```
     """
 
-    __slots__ = ("code", "leader", "token", "retry_delay_ms", "released", "current", "lost", "key")
+    __slots__ = ("code", "leader", "token", "retry_delay_ms", "released", "current", "lost", "key", "rejection")
 
     if TYPE_CHECKING:
 
@@ -6980,6 +7753,7 @@ class ErrorDetail(Message[_ErrorDetailFields]):
             current: str | None = None,
             lost: LostRecords | None = None,
             key: str = "",
+            rejection: Rejection | None = None,
         ) -> None:
             pass
 
@@ -6991,6 +7765,7 @@ class ErrorDetail(Message[_ErrorDetailFields]):
         current: str
         lost: LostRecords | None
         key: str
+        rejection: Rejection | None
 
 _LostRecordsFields: TypeAlias = Literal["from", "to"]
 
@@ -7032,6 +7807,42 @@ class LostRecords(Message[_LostRecordsFields]):
         from_: int
         to: int
 
+class AlarmPhase(Enum):
+    """
+    ```proto
+    enum hedgerow.v1.AlarmPhase
+    ```
+
+    Attributes:
+        UNSPECIFIED:
+            ```proto
+            ALARM_PHASE_UNSPECIFIED = 0
+            ```
+        PENDING:
+            The alarm will ring, and is not late.
+
+            ```proto
+            ALARM_PHASE_PENDING = 1
+            ```
+        LATE:
+            The alarm has been due for over 10 seconds.
+
+            ```proto
+            ALARM_PHASE_LATE = 2
+            ```
+        FAILED:
+            The alarm rings no more until RetryAlarms.
+
+            ```proto
+            ALARM_PHASE_FAILED = 3
+            ```
+    """
+
+    UNSPECIFIED = 0
+    PENDING = 1
+    LATE = 2
+    FAILED = 3
+
 class DeliveryKind(Enum):
     """
     The handler that a delivery is for.
@@ -7070,7 +7881,7 @@ class DeliveryKind(Enum):
 
 
 _DESC = file_desc(
-    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xf2\x03\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01B\n\n\x08_problemB\t\n\x07_attach"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail")\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process"\x9a\x02\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xea\x01\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01B\x12\n\x10_has_leader_task"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xdc\x02\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\x82\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refusedB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xfc\x01\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03keyB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xc1"\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
+    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xf2\x03\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01B\n\n\x08_problemB\t\n\x07_attach"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"3\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes"R\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory".\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"l\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed"\x84\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xb0\x01\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error"B\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after"C\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"l\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"u\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs"\xcd\x02\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01B\r\n\x0b_runs_steps"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xea\x01\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01B\x12\n\x10_has_leader_task"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\x88\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step"\x9e\x01\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTimeB\x08\n\x06_state"\xa1\x01\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06deleteB\x08\n\x06_stateB\x0e\n\x0c_alarm_in_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xe9\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06changeB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xb2\x02\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejectionB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xbf&\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
     [
         duration_pb.desc(),
         timestamp_pb.desc(),
@@ -7170,6 +7981,20 @@ _DESC = file_desc(
         "ShardsRequest": ShardsRequest,
         "ShardsResponse": ShardsResponse,
         "ShardOwner": ShardOwner,
+        "StatePrefixesRequest": StatePrefixesRequest,
+        "StatePrefixesResponse": StatePrefixesResponse,
+        "AddStatePrefixRequest": AddStatePrefixRequest,
+        "AddStatePrefixResponse": AddStatePrefixResponse,
+        "RemoveStatePrefixRequest": RemoveStatePrefixRequest,
+        "RemoveStatePrefixResponse": RemoveStatePrefixResponse,
+        "AlarmCountsRequest": AlarmCountsRequest,
+        "AlarmCountsResponse": AlarmCountsResponse,
+        "PrefixAlarms": PrefixAlarms,
+        "AlarmsRequest": AlarmsRequest,
+        "AlarmsResponse": AlarmsResponse,
+        "AlarmStatus": AlarmStatus,
+        "RetryAlarmsRequest": RetryAlarmsRequest,
+        "RetryAlarmsResponse": RetryAlarmsResponse,
         "SchedulesRequest": SchedulesRequest,
         "SchedulesResponse": SchedulesResponse,
         "ScheduleStatus": ScheduleStatus,
@@ -7211,6 +8036,8 @@ _DESC = file_desc(
         "BatchedResult": BatchedResult,
         "BatchedError": BatchedError,
         "AttachRequest": AttachRequest,
+        "StateHandlers": StateHandlers,
+        "StateHandler": StateHandler,
         "AttachResponse": AttachResponse,
         "RenewAttachmentRequest": RenewAttachmentRequest,
         "TaskFailures": TaskFailures,
@@ -7220,6 +8047,9 @@ _DESC = file_desc(
         "WatchAttachmentRequest": WatchAttachmentRequest,
         "WatchAttachmentResponse": WatchAttachmentResponse,
         "Delivery": Delivery,
+        "StepInput": StepInput,
+        "StepChange": StepChange,
+        "Rejection": Rejection,
         "FinishDeliveriesRequest": FinishDeliveriesRequest,
         "DeliveryResult": DeliveryResult,
         "FinishDeliveriesResponse": FinishDeliveriesResponse,
@@ -7229,6 +8059,7 @@ _DESC = file_desc(
         "LookUpSharderResponse": LookUpSharderResponse,
         "ErrorDetail": ErrorDetail,
         "LostRecords": LostRecords,
+        "AlarmPhase": AlarmPhase,
         "DeliveryKind": DeliveryKind,
     },
 )

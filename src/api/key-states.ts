@@ -1,0 +1,59 @@
+import type { ClusterMember } from "./cluster-member.ts";
+import type { HandlerReply } from "./handlers.ts";
+
+/** The handlers of states, by the prefix of their keys. */
+// biome-ignore lint/suspicious/noExplicitAny: each prefix has its own type of state
+export type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Node>>>;
+
+/**
+ * The handlers for the keys under one prefix. Each key has one state and one alarm. A handler changes `state` in place.
+ * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
+ */
+export interface KeyState<State extends object, Node = ClusterMember> {
+  /** The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. */
+  readonly initial: State;
+  /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
+  readonly onMessage: (
+    state: State,
+    data: Uint8Array,
+    step: KeyStep<Node>,
+  ) => HandlerReply | Promise<HandlerReply>;
+  /** Handles the key's alarm, at least once. After a throw it runs again, up to 10 attempts in all. */
+  readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
+  /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
+  readonly alarmTimeoutMs?: number | undefined;
+}
+
+/** One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. */
+export interface KeyStep<Node = ClusterMember> {
+  readonly key: string;
+  /** Number of the attempt of this message or alarm, from 1. */
+  readonly attempt: number;
+  /** Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. */
+  readonly signal: AbortSignal;
+  /** Time of the alarm that was pending when the step began; null if there was none, and in `onAlarm`. */
+  readonly alarmTime: Date | null;
+  /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
+  readonly node: Node;
+  /**
+   * Calls `onAlarm` in `delayMs` milliseconds, in place of a pending alarm. Throws `invalid_argument` without `onAlarm`.
+   *
+   * @example
+   * step.setAlarm(20_000);
+   */
+  setAlarm(delayMs: number): void;
+  /**
+   * Removes the key's alarm.
+   *
+   * @example
+   * step.cancelAlarm();
+   */
+  cancelAlarm(): void;
+  /**
+   * Deletes the key's state and alarm. The next message begins with the initial state.
+   *
+   * @example
+   * step.delete();
+   */
+  delete(): void;
+}

@@ -1,0 +1,34 @@
+// What the node exchanges with a handler of states: of the library, of an attached process, or behind `--on-key`.
+import type { MessageContext } from "./messages.ts";
+import type { OwnedKey } from "./owners.ts";
+
+export const DEFAULT_ALARM_TIMEOUT_MS = 30_000;
+
+export interface StepRequest {
+  /** The state prefix. */
+  readonly prefix: string;
+  /** The key's stored value; null if the key has no state. */
+  readonly state: string | null;
+  /** The message; null if the alarm rings. */
+  readonly data: Uint8Array | null;
+  /** Time of the pending alarm, in milliseconds since the epoch; null if there is none, and while it rings. */
+  readonly alarmAt: number | null;
+}
+
+/** As `StepChange` of the protocol, with the reply. */
+export interface StepOutcome {
+  readonly reply: Uint8Array;
+  /** The new state as JSON; undefined: unchanged. */
+  readonly state?: string | undefined;
+  readonly alarmInMs?: number | undefined;
+  readonly cancelAlarm?: boolean | undefined;
+  readonly delete?: boolean | undefined;
+}
+
+/** Calls the user's handlers of states. */
+export interface StepRunner {
+  /** Milliseconds that an alarm's attempt may take; null if no handler takes this key's alarm now. */
+  alarmTimeoutMs(prefix: string, key: string): number | null;
+  /** Throws `Rejected` and the handler's errors, or a `RelayError`. Settles only when the handler has ended. */
+  run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome>;
+}

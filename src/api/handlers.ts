@@ -6,7 +6,7 @@ import type { OwnedKey } from "./owners.ts";
 // biome-ignore lint/suspicious/noConfusingVoidType: `() => cache.clear()` returns void, which is not undefined.
 export type HandlerReply = Bytes | undefined | void;
 
-/** Handles one message and returns the reply. If it throws, the sender gets `handler_failed`. */
+/** Handles one message and returns the reply. If it throws, the sender gets `handler_failed`, or `rejected` after `Rejected`. */
 export type Handler<Context = HandlerContext> = (
   data: Uint8Array,
   context: Context,

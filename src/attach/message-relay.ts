@@ -1,7 +1,7 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, messageOf, Rejected, rejectedError, type Rejection } from "../errors.ts";
 import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { RelayError } from "../messaging/relay-error.ts";
@@ -269,7 +269,7 @@ export class MessageRelay {
     return null;
   }
 
-  /** Throws `handler_failed` and `outcome_unknown`. */
+  /** Throws `rejected`, `handler_failed` and `outcome_unknown`. */
   #replyOf(
     what: keyof typeof KINDS,
     { signal }: OutgoingMessage,
@@ -277,9 +277,11 @@ export class MessageRelay {
     outcome: Handled,
   ): Uint8Array {
     if (outcome.case === "reply") return outcome.value;
-    if (outcome.case === "failure") {
+    if (outcome.case !== "lost") {
+      const thrown = outcome.case === "rejection" ? thrownOf(outcome.value) : outcome.value;
+      if (thrown instanceof Rejected && what !== "broadcast") throw rejectedError(thrown);
       const error =
-        outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
+        messageOf(thrown).slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
       // A handler that obeys its signal reports a failure, too.
       if (!signal.aborted) this.handlerFailures.add({ kind: KINDS[what], process, error });
       throw new HedgerowError("handler_failed", error);
@@ -289,5 +291,14 @@ export class MessageRelay {
       "outcome_unknown",
       `${what}: ${problem}: check whether the message took effect`,
     );
+  }
+}
+
+/** The `Rejected` of a process's result, or the error of its invalid code. */
+function thrownOf({ code, text }: Rejection): unknown {
+  try {
+    return new Rejected(code, text);
+  } catch (error) {
+    return error;
   }
 }

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, type Rejection } from "../errors.ts";
 import type {
   DeliveryKind,
   DeliveryResult,
@@ -36,6 +36,7 @@ export interface OutgoingMessage {
 /** The process's result, or: the process certainly never got the delivery; the process was lost and may have got it. */
 export type DeliveryOutcome =
   | Exclude<DeliveryResult["result"], { case: undefined }>
+  | { readonly case: "rejection"; readonly value: Rejection }
   | { readonly case: "undelivered" }
   | { readonly case: "lost" };
 
@@ -122,10 +123,7 @@ export class Outbox {
 
   /** Applies results of the process. Ignores those of unknown deliveries. */
   finish(results: readonly DeliveryResult[]): void {
-    for (const { number, result } of results) {
-      const outcome = result.case === undefined ? EMPTY_REPLY : result;
-      this.#open.get(number)?.settle(outcome);
-    }
+    for (const result of results) this.#open.get(result.number)?.settle(outcomeOf(result));
   }
 
   sendMembers(members: Notices["members"]): void {
@@ -253,6 +251,11 @@ export class Outbox {
   #wake(): void {
     this.#stream?.wake?.();
   }
+}
+
+function outcomeOf({ result, rejection }: DeliveryResult): DeliveryOutcome {
+  if (rejection !== undefined) return { case: "rejection", value: rejection };
+  return result.case === undefined ? EMPTY_REPLY : result;
 }
 
 function noNotices(): Notices {

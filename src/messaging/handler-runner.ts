@@ -1,4 +1,4 @@
-import { HedgerowError, isError, messageOf } from "../errors.ts";
+import { HedgerowError, isError, isRejected, messageOf, rejectedError } from "../errors.ts";
 import type { StreamOpening } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import type { Replies, ServedCall, ServedStream, PeerStreamInput } from "../rpc/port.ts";
@@ -50,6 +50,8 @@ interface HandlerRunnerOptions extends AbandonedHandlersOptions, Pick<LeaderAcce
    * limit.
    */
   readonly maxCalls?: number | undefined;
+  /** Whether `Rejected` is an ordinary failure, as for a broadcast, which other members may have handled. */
+  readonly cannotReject?: boolean | undefined;
   /** Called when a message fails before it has reached the handler. */
   readonly onDropped?: (() => void) | undefined;
 }
@@ -115,6 +117,7 @@ export class HandlerRunner {
     } catch (error) {
       // Even a HedgerowError that the handler throws is the handler's failure, and must not be retried.
       if (signal.aborted && error === signal.reason) throw error;
+      if (isRejected(error) && this.options.cannotReject !== true) throw rejectedError(error);
       throw handlerFailedError(error);
     } finally {
       this.#awaited--;

@@ -59,6 +59,7 @@ export class Messaging {
       ...shared,
       what: "broadcast",
       option: "onBroadcast",
+      cannotReject: true,
       onDropped: options.onBroadcastDropped,
     });
     this.#gaps = new GapReporter(options);

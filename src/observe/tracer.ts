@@ -72,6 +72,7 @@ export class Tracer implements SpanRecorder {
       return await withParents(spans, run);
     } catch (error) {
       const { code } = HedgerowError.from(error);
+      if (code === "rejected") throw error; // a handler's decision, and no failure
       for (const { span } of started)
         span.setAttribute("error.type", code).setStatus({ code: SpanStatusCode.ERROR });
       throw error;

@@ -13,12 +13,14 @@ import {
   isError,
   isErrorCode,
   messageOf,
+  type Rejection,
 } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import {
   ErrorDetailSchema,
   type LostRecords,
   LostRecordsSchema,
+  RejectionSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type BatchError, BatchErrorSchema, LeaderHintSchema } from "../gen/hedgerow/v1/peer_pb.ts";
 import { hintFromWire, hintToWire } from "./leader-hint.ts";
@@ -97,10 +99,11 @@ export function abortCause(error: unknown, signal: AbortSignal): unknown {
 
 /** The fields of an error besides its message. */
 export function errorDetailOf(error: HedgerowError): MessageInitShape<typeof ErrorDetailSchema> {
-  const { code, leader, retryDelayMs, current, key = "", lost } = error;
+  const { code, leader, retryDelayMs, current, key = "", lost, rejection } = error;
   return {
     ...(current !== undefined && { current }),
     ...(lost !== undefined && { lost: lostToWire(lost) }),
+    ...(rejection !== undefined && { rejection }),
     code,
     key,
     leader: leader?.address ?? "",
@@ -144,6 +147,7 @@ function detailOf(error: ConnectError): HedgerowError | null {
       current: detail.current,
       ...(detail.key !== "" && { key: detail.key }),
       ...(detail.lost && { lost: lostFromWire(detail.lost) }),
+      ...(detail.rejection && { rejection: rejectionFromWire(detail.rejection) }),
     });
   }
   return null;
@@ -192,10 +196,11 @@ function connectErrorOf(headers: Headers, body: Uint8Array): ConnectError | null
 }
 
 export function toBatchError(thrown: HedgerowError): BatchError {
-  const { code, message, leader, retryDelayMs, current, lost } = thrown;
+  const { code, message, leader, retryDelayMs, current, lost, rejection } = thrown;
   const error = create(BatchErrorSchema, { code, message });
   if (current !== undefined) error.current = current;
   if (lost !== undefined) error.lost = lostToWire(lost);
+  if (rejection !== undefined) error.rejection = create(RejectionSchema, rejection);
   const hint = hintToWire(leader ?? null);
   if (hint !== undefined) error.leader = hint;
   error.retryDelayMs = retryDelayToWire(retryDelayMs);
@@ -210,6 +215,7 @@ export function fromBatchError(error: BatchError): HedgerowError {
     retryDelayMs: retryDelayFromWire(error.retryDelayMs),
     current: error.current,
     ...(error.lost && { lost: lostFromWire(error.lost) }),
+    ...(error.rejection && { rejection: rejectionFromWire(error.rejection) }),
   };
   return new HedgerowError(code, error.message, extras);
 }
@@ -266,6 +272,10 @@ function lostToWire({ from, to }: LostRange): LostRecords {
 
 function lostFromWire({ from, to }: LostRecords): LostRange {
   return { from: Number(from), to: Number(to) };
+}
+
+function rejectionFromWire({ code, text }: Rejection): Rejection {
+  return { code, text };
 }
 
 function retryDelayToWire(ms: number | undefined): number {

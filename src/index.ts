@@ -39,6 +39,8 @@ export type {
   SendContext,
 } from "./api/handlers.ts";
 export { jsonOf, textOf } from "./portable/message-data.ts";
+export type { KeyState, KeyStates, KeyStep } from "./api/key-states.ts";
+export { keyState } from "./portable/key-state.ts";
 export type { LeaderTerm, StepDownOptions, StepDownResult } from "./api/leader.ts";
 export type {
   ClusterSemaphore,
@@ -82,7 +84,14 @@ export type {
   OwnedKey,
   OwnedObserver,
 } from "./api/owners.ts";
-export { type ErrorCode, HedgerowError, type LeaderHint, type LostRecords } from "./errors.ts";
+export {
+  type ErrorCode,
+  HedgerowError,
+  type LeaderHint,
+  type LostRecords,
+  Rejected,
+  type Rejection,
+} from "./errors.ts";
 export type {
   ClusterTasks,
   HedgerowNode,

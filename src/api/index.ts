@@ -4,6 +4,7 @@ export type * from "./claim-admin.ts";
 export type * from "./cluster-member.ts";
 export type * from "./cluster.ts";
 export type * from "./handlers.ts";
+export type * from "./key-states.ts";
 export type * from "./keys.ts";
 export type * from "./leader.ts";
 export type * from "./locks.ts";

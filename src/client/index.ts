@@ -33,6 +33,8 @@ export type {
   SendContext,
 } from "../api/handlers.ts";
 export { jsonOf, textOf } from "../portable/message-data.ts";
+export type { KeyState, KeyStates, KeyStep } from "../api/key-states.ts";
+export { keyState } from "../portable/key-state.ts";
 export type { LeaderTerm } from "../api/leader.ts";
 export type { MemberInfo, MembersObserver, ObserveOptions, PeerStateName } from "../api/members.ts";
 export type {
@@ -51,7 +53,13 @@ export type {
   MessageContext,
   MessageHandler,
 } from "../api/messages.ts";
-export { type ErrorCode, HedgerowError, type LeaderHint } from "../errors.ts";
+export {
+  type ErrorCode,
+  HedgerowError,
+  type LeaderHint,
+  Rejected,
+  type Rejection,
+} from "../errors.ts";
 // Messages, and the service definition for use with your own transport.
 export * from "../gen/hedgerow/v1/hedgerow_pb.ts";
 export type {

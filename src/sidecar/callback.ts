@@ -1,6 +1,8 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
-import { HedgerowError } from "../errors.ts";
+import type { StepRunner } from "../api/step-runner.ts";
+import { HedgerowError, isRejected, Rejected } from "../errors.ts";
+import { RelayError } from "../messaging/relay-error.ts";
 import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
@@ -12,6 +14,7 @@ import { onAbort } from "../runtime/abort.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime, type Timer } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
+import { stepOutcomeOf, stepRequestJson } from "./step-json.ts";
 import { sign, SIGNATURE_HEADER } from "./signature.ts";
 import { CallLimiter } from "../concurrency/call-limiter.ts";
 
@@ -37,6 +40,8 @@ type Context = MessageContext & Partial<Pick<OwnedKey, "key" | "name" | "token">
 
 /** One message on its way to the service. */
 interface Delivery {
+  /** `step` and `alarm` are for keys with a state. Their request and response are JSON. */
+  readonly kind: CallbackOptions["kind"] | "step" | "alarm";
   readonly data: Uint8Array;
   readonly context: Context;
   /** When the sender stops waiting. */
@@ -53,6 +58,10 @@ const PAUSE_MS = { first: 50, longest: 400 };
  * should meet a closing connection.
  */
 const MAX_IDLE_MS = 1_000;
+/** The header with which a service rejects a message. Its value is the rejection's code. */
+const REJECTED_HEADER = "hedgerow-rejected";
+/** Bytes of a step's response beside its reply: a state of 64 KiB, even with escapes and indentation. */
+const STEP_RESPONSE_BYTES = 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
 /** Minimum milliseconds between warnings about the service. */
 export const WARN_EVERY_MS = 30_000;
@@ -90,7 +99,20 @@ export class Callback {
    * Handles a message for MessageHandler and KeyHandler. The sender gets thrown errors as `handler_failed`. Settles
    * only when the request has ended, even if the signal aborts before, since the service still works until then.
    */
-  readonly handle = async (data: Uint8Array, context: Context): Promise<Uint8Array> => {
+  readonly handle = (data: Uint8Array, context: Context): Promise<Uint8Array> =>
+    this.#call(this.options.kind, data, context);
+
+  /** Runs a step. If the service certainly did not get it, the sender tries again, and an alarm's attempt does not count. */
+  readonly runStep: StepRunner["run"] = async (request, context) => {
+    const kind = request.data === null ? "alarm" : "step";
+    const body = stepRequestJson(context.key, request);
+    const response = await this.#call(kind, body, context).catch((error: unknown) => {
+      throw HedgerowError.is(error, "unavailable", "overloaded") ? new RelayError(error) : error;
+    });
+    return this.#warnIfThrows(() => stepOutcomeOf(response, request.state));
+  };
+
+  async #call(kind: Delivery["kind"], data: Uint8Array, context: Context): Promise<Uint8Array> {
     const { clock } = this.options.runtime;
     const deadline = clock.now() + context.timeoutMs;
     const callers = context.key === undefined ? undefined : currentCallersHeader();
@@ -100,14 +122,23 @@ export class Callback {
     try {
       return await this.#calls.run(operation, data.length, () => {
         hasStarted = true;
-        return this.#deliver({ data, context, deadline, callers });
+        return this.#deliver({ kind, data, context, deadline, callers });
       });
     } catch (error) {
       const problem = `${this.options.concurrency} requests are open already`;
       if (!hasStarted) this.#warn(`${problem}: raise --callback-concurrency`);
       throw error;
     }
-  };
+  }
+
+  #warnIfThrows<Result>(read: () => Result): Result {
+    try {
+      return read();
+    } catch (error) {
+      this.#warn("invalid response to a step");
+      throw error;
+    }
+  }
 
   /** Closes all connections, including those of open requests. */
   close(): void {
@@ -121,12 +152,13 @@ export class Callback {
     let status: number | null = null;
     try {
       const response = await this.#post(delivery, request.signal);
-      if (!response.ok) status = response.status;
-      return await this.#reply(response);
+      if (!response.ok || response.headers.has(REJECTED_HEADER)) status = response.status;
+      return await this.#reply(delivery, response);
     } catch (thrown) {
       request.signal.throwIfAborted();
+      if (isRejected(thrown) && delivery.kind !== "broadcast") throw thrown;
       if (signal.aborted && thrown === signal.reason) throw thrown;
-      const error = errorFromFetch(thrown, this.#service);
+      const error = isRejected(thrown) ? thrown : errorFromFetch(thrown, this.#service);
       // The service's own text may contain users' values, which are never logged.
       this.#warn(status === null ? error.message : `status ${status}`);
       throw error;
@@ -215,13 +247,13 @@ export class Callback {
     };
   }
 
-  async #headers({ context, deadline, callers }: Delivery): Promise<Record<string, string>> {
+  async #headers({ kind, context, deadline, callers }: Delivery): Promise<Record<string, string>> {
     const { clock } = this.options.runtime;
     const { id, attempt, from, key, name = "" } = context;
     const { label, node, token: leaderToken } = await this.options.nodeHeaders();
     const { token = leaderToken } = context;
     return {
-      "content-type": "application/octet-stream",
+      "content-type": isStep(kind) ? "application/json" : "application/octet-stream",
       "accept-encoding": "identity",
       "user-agent": "hedgerow",
       ...currentTraceHeaders(),
@@ -229,7 +261,7 @@ export class Callback {
       ...(callers !== undefined && { [CALLERS_HEADER]: callers }),
       "hedgerow-from": from,
       "hedgerow-id": id,
-      "hedgerow-kind": this.options.kind,
+      "hedgerow-kind": kind,
       ...(key !== undefined && {
         "hedgerow-key": encodeURIComponent(key),
         "hedgerow-lock": name,
@@ -242,11 +274,15 @@ export class Callback {
     };
   }
 
-  async #reply(response: Response): Promise<Uint8Array> {
+  async #reply({ kind }: Delivery, response: Response): Promise<Uint8Array> {
     const { maxReplyBytes = MAX_MESSAGE_BYTES } = this.options;
     const encoding = response.headers.get("content-encoding") ?? "identity";
+    const code = response.headers.get(REJECTED_HEADER);
+    if (code !== null) throw new Rejected(code, await errorText(response, encoding));
     if (!response.ok) throw await badStatusError(this.#service, response, encoding);
-    if (encoding === "identity") return readBody(response, "reply", maxReplyBytes);
+    // Base64 takes a third more.
+    const maxBytes = isStep(kind) ? 2 * maxReplyBytes + STEP_RESPONSE_BYTES : maxReplyBytes;
+    if (encoding === "identity") return readBody(response, "reply", maxBytes);
     await response.body?.cancel();
     const message = `${this.#service} responded in ${encoding}: respond without content-encoding`;
     throw new HedgerowError("handler_failed", message);
@@ -264,9 +300,16 @@ async function badStatusError(
     await response.body?.cancel();
     return new HedgerowError("handler_failed", `${plain}: redirects are not followed`);
   }
-  // For a body that is too long or unreadable, the error has only the status.
-  const body = await readBody(response, "reply", MAX_ERROR_BYTES).catch(() => new Uint8Array());
-  const text = encoding === "identity" ? new TextDecoder().decode(body) : "";
-  const [line = ""] = text.trim().split(/\s*[\r\n]/, 1);
+  const [line = ""] = (await errorText(response, encoding)).split(/\s*[\r\n]/, 1);
   return new HedgerowError("handler_failed", line.slice(0, MAX_ERROR_CHARACTERS) || plain);
+}
+
+/** Empty for a body that is too long or unreadable. The error then has only its status or code. */
+async function errorText(response: Response, encoding: string): Promise<string> {
+  const body = await readBody(response, "reply", MAX_ERROR_BYTES).catch(() => new Uint8Array());
+  return encoding === "identity" ? new TextDecoder().decode(body).trim() : "";
+}
+
+function isStep(kind: Delivery["kind"]): boolean {
+  return kind === "step" || kind === "alarm";
 }

@@ -49,7 +49,7 @@ export function callback(url: URL, replaced: Partial<CallbackOptions> = {}) {
     ...replaced,
   });
   atEnd(() => made.close());
-  return { handle: made.handle, close: () => made.close(), logger };
+  return { handle: made.handle, runStep: made.runStep, close: () => made.close(), logger };
 }
 
 /** The context that messaging gives a handler. */

@@ -3,13 +3,14 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import type { ClusterClient } from "./cluster.ts";
 import type { ClusterMember } from "./cluster-member.ts";
 import type { Handler, HandlerContext, KeyContext, SendContext } from "./handlers.ts";
+import type { KeyStates } from "./key-states.ts";
 import type { MemberInfo } from "./members.ts";
 
 /**
  * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
  * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
- * a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active and the
- * others stand by.
+ * `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active
+ * and the others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
@@ -50,7 +51,7 @@ export interface AttachedSharder {
   ): Promise<MemberInfo[]>;
 }
 
-/** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`. */
+/** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`, or `rejected` after `Rejected`. */
 export interface AttachHandlers {
   /** Handles `send` while this process leads. Its context is the leader's fence. */
   readonly onSend?: Handler<SendContext<AttachedNode>> | undefined;
@@ -58,6 +59,11 @@ export interface AttachHandlers {
   readonly onBroadcast?: Handler<HandlerContext<AttachedNode>> | undefined;
   /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
   readonly onKey?: Handler<KeyContext<AttachedNode>> | undefined;
+  /**
+   * Handles `sendToOwner` and the alarms for the keys under these prefixes, in place of `onKey`. Each prefix must be a
+   * state prefix of the cluster, as by a node's `--state-prefix`.
+   */
+  readonly keyStates?: KeyStates<AttachedNode> | undefined;
   /** Called when this process may have missed a broadcast. Drop your caches here. */
   readonly onGap?: (() => unknown) | undefined;
 }

@@ -1,6 +1,7 @@
 import type { AttachHandlers } from "../api/attached-node.ts";
 import { refuseWait } from "../api/checks/arguments.ts";
 import { usageError } from "../errors.ts";
+import { checkKeyStates } from "../portable/run-step.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 import {
@@ -27,6 +28,7 @@ const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions
   onSend: CALLBACK_RULE,
   onBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
+  keyStates: ['an object such as { "games/": keyState(…) }', isObject],
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
@@ -49,16 +51,18 @@ export function attachOptionsOf(
     onSend,
     onBroadcast,
     onKey,
+    keyStates,
     onGap,
     background,
     waitMs,
     signal,
     ...client
   }: AttachOptions = options;
+  if (keyStates !== undefined) checkKeyStates("attach: keyStates", keyStates);
   if (background) refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
-    handlers: { onSend, onBroadcast, onKey, onGap },
+    handlers: { onSend, onBroadcast, onKey, keyStates, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal },
   };
 }

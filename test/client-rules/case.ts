@@ -1,5 +1,5 @@
 // The form of a case. README.md explains the steps with an example.
-import type { ErrorCode } from "../../src/errors.ts";
+import type { ErrorCode, Rejection } from "../../src/errors.ts";
 import type { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 
 export interface Case {
@@ -81,6 +81,9 @@ export interface Range {
 /**
  * An object matches if its fields do, and null matches an absent field. A variable such as "$id" matches any text at
  * first, and later only that text. Two variables never match the same text.
+ *
+ * Four objects have a meaning of their own. `{ exactly: VALUE }` matches only an equal value, and `{ json: VALUE }` a text
+ * with its JSON. `{ containing: [TEXTS] }` matches a text with all of these, and `{ anyOf: [PATTERNS] }` if one does.
  */
 export type Pattern = string | number | boolean | null | Range | Fields | readonly Pattern[];
 
@@ -96,6 +99,7 @@ export interface NodeError {
   readonly key?: string;
   readonly current?: string;
   readonly retryDelayMs?: number;
+  readonly rejection?: Rejection;
 }
 
 /** A response, as in protobuf's JSON. It may contain variables. */
@@ -147,6 +151,17 @@ interface TaskOptions {
    * attempt aborts, the program notices "failed attempt: CODE", with the code of the signal's reason. Default 0.
    */
   readonly failures?: number;
+}
+
+/** Handlers of `attach` that follow the script in their message. README.md lists the words. */
+export interface ScriptOptions {
+  /** The prefixes with handlers of states. */
+  readonly keyStates?: readonly string[];
+  /** The script of their handler of alarms. Default: they have none. */
+  readonly onAlarm?: string | undefined;
+  readonly alarmTimeoutMs?: number;
+  /** Adds handlers of keys, of send and of broadcasts. Each replies "plain". */
+  readonly plainHandlers?: true;
 }
 
 /** The public calls that each runner makes. A write returns its version. */
@@ -212,7 +227,7 @@ export type Call = { readonly timeoutMs?: number } &
       })
     /** Appends "+" to the value, and returns the new value. */
     | (Fenced & { readonly call: "update"; readonly key: string; readonly ttlMs?: number })
-    /** Returns the reply's text. */
+    /** Returns the reply's text. After a rejection the program notices "rejected with CODE and TEXT". */
     | { readonly call: "send" }
     | { readonly call: "sendToOwner"; readonly key: string }
     /** Returns the number of replies. */
@@ -229,12 +244,12 @@ export type Call = { readonly timeoutMs?: number } &
      * Later calls go to the attached client. `onSend` adds a handler that returns nothing. With `handlerPuts` it first
      * puts that key, by the client in its context and with its context as the fence.
      */
-    | {
+    | (ScriptOptions & {
         readonly call: "attach";
         readonly background?: true;
         readonly onSend?: true;
         readonly handlerPuts?: string;
-      }
+      })
     /** Adds an observer that begins with the present state. It notices "members: ADDRESSES". */
     | { readonly call: "observe" }
     /** The same for keys. Each call of the observer takes `lingerMs`, then notices "gained KEY" or "lost KEY". */

@@ -13,9 +13,11 @@ import { OBSERVERS } from "./cases/observers.ts";
 import { PAGES } from "./cases/pages.ts";
 import { PERMIT_OWNERS } from "./cases/permit-owners.ts";
 import { PUBLISHING } from "./cases/publishing.ts";
+import { REJECTIONS } from "./cases/rejections.ts";
 import { RETRIES } from "./cases/retries.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { SLOW_CONSUMERS } from "./cases/slow-consumers.ts";
+import { STEPS } from "./cases/steps.ts";
 import { SUBSCRIPTIONS } from "./cases/subscriptions.ts";
 import { TASKS } from "./cases/tasks.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
@@ -45,6 +47,8 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "owners of permits": PERMIT_OWNERS,
   "grants of an attached process": ATTACHED_GRANTS,
   "handlers of an attached process": HANDLERS,
+  "steps of an attached process": STEPS,
+  rejections: REJECTIONS,
   "observers of an attached process": OBSERVERS,
   tasks: TASKS,
 };

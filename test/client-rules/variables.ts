@@ -35,6 +35,15 @@ function matches(pattern: Pattern, value: unknown, texts: Map<string, unknown>):
   }
   if (typeof pattern !== "object") return pattern === value;
   if ("min" in pattern) return isInRange(pattern as Range, value);
+  if ("exactly" in pattern) return Bun.deepEquals(value, pattern.exactly, true);
+  if ("json" in pattern)
+    return typeof value === "string" && Bun.deepEquals(JSON.parse(value), pattern.json, true);
+  if ("containing" in pattern) {
+    const parts = pattern.containing as readonly string[];
+    return typeof value === "string" && parts.every((part) => value.includes(part));
+  }
+  if ("anyOf" in pattern)
+    return (pattern.anyOf as readonly Pattern[]).some((each) => matches(each, value, texts));
   if (Array.isArray(pattern) && !(Array.isArray(value) && value.length === pattern.length))
     return false;
   return Object.entries(pattern).every(([name, each]) => matches(each, Object(value)[name], texts));

@@ -1,11 +1,13 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { errorFields, HedgerowError } from "../../errors.ts";
-import type { AttachResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { AttachResponse, StateHandlersSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { UnknownMethod } from "../transport/connection.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 import type { AttachmentCalls } from "./attachment-calls.ts";
+import type { MemberSteps } from "./delivery-runner.ts";
 import type { OutageLog } from "./outage-log.ts";
 import { REFUSAL_PAUSE_MS, retryPause } from "./retry-pause.ts";
 
@@ -18,9 +20,11 @@ export interface AttachLoopOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly outages: OutageLog;
-  readonly calls: Pick<AttachmentCalls, "attach">;
+  readonly calls: Pick<AttachmentCalls, "attach" | "detach">;
   /** Name of the process in the node's log and status. */
   readonly process: string;
+  /** The handlers of states; undefined if the process has none. */
+  readonly steps: MemberSteps | undefined;
   /** Aborts when the process begins to close, and ends the loop. */
   readonly closing: AbortSignal;
   /** Runs an attachment. Resolves when it has ended, and its grants are no longer in use. */
@@ -83,12 +87,12 @@ export class AttachLoop {
   }
 
   async #stayAttached(): Promise<void> {
-    const { runtime, calls, process, closing: signal, outages, serve } = this.options;
+    const { runtime, closing: signal, outages, serve } = this.options;
     for (let failures = 0; !signal.aborted; failures++) {
       const began = runtime.clock.now();
       let isRefused = false;
       try {
-        const node = await calls.attach({ process }, { timeoutMs: ATTACH_MS, signal });
+        const node = await this.#attach();
         if (!signal.aborted) await serve(node);
         // An attachment that has lasted ends the back-off.
         if (runtime.clock.now() - began > ATTACH_MS) failures = 0;
@@ -101,12 +105,34 @@ export class AttachLoop {
     }
   }
 
+  /** Refuses a node that has ignored the handlers of states, before any renewal could offer it a role. */
+  async #attach(): Promise<AttachResponse> {
+    const { calls, process, steps, logger, closing: signal } = this.options;
+    const call = { timeoutMs: ATTACH_MS, signal };
+    if (steps === undefined) return await calls.attach({ process }, call);
+    const node = await calls.attach({ process, stateHandlers: stateHandlersOf(steps) }, call);
+    if (node.runsSteps === true) return node;
+    await calls.detach({ attachment: node.attachment }, call).catch((error: unknown) => {
+      logger.debug("an unused attachment is left to expire", errorFields(error));
+    });
+    const message = "attach: the node is older than 0.6.0, and runs no keyStates: update the node";
+    throw new HedgerowError("not_supported", message);
+  }
+
   #noNodeError(waitMs: number): HedgerowError {
     const cause = this.#lastFailure ?? undefined;
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
     const fix = "start one with --attach, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
+}
+
+function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandlersSchema> {
+  const handlers = steps.prefixes.map((prefix) => {
+    const timeoutMs = steps.alarmTimeoutMs(prefix);
+    return { prefix, handlesAlarm: timeoutMs !== null, alarmTimeoutMs: timeoutMs ?? 0 };
+  });
+  return { handlers };
 }
 
 function isTemporary(error: HedgerowError): boolean {

@@ -3,6 +3,7 @@ import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";
 import { addNode } from "../../portable/handler-node.ts";
+import { KeyStateRunner } from "../../portable/run-step.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
 import { callOf } from "../cluster/client-keys.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
@@ -127,11 +128,13 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
 
 /** Gives the context of each handler its `node`. */
 function handlersWithNode(handlers: AttachHandlers, node: AttachedNode): MemberHandlers {
-  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  const { onSend, onBroadcast, onKey, keyStates = {}, onGap } = handlers;
+  const steps = new KeyStateRunner("attach: keyStates", keyStates, () => node);
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
     onKey: onKey && ((data, context) => onKey(data, addNode(context, node))),
+    steps: steps.prefixes.length > 0 ? steps : undefined,
     onGap,
   };
 }

@@ -93,6 +93,7 @@ export class AttachedMember {
       outages: this.#outages,
       calls,
       process,
+      steps: handlers.steps,
       closing: this.#closing.signal,
       serve: (node) => this.#serve(node),
     });

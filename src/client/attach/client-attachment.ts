@@ -3,7 +3,6 @@ import {
   type AttachResponse,
   type Delivery,
   DeliveryKind,
-  type DeliveryResult,
   type MemberStatus,
   type WatchAttachmentResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -15,7 +14,7 @@ import { AttachmentRenewer, type AttachmentRenewerOptions } from "./attachment-r
 import { LEADERSHIP } from "./client-grant.ts";
 import type { OpenDelivery } from "./delivery-runner.ts";
 import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts";
-import { ResultSender } from "./result-sender.ts";
+import { type HandlerResult, ResultSender } from "./result-sender.ts";
 import { retryPause } from "./retry-pause.ts";
 
 /** Milliseconds for the last results and `Detach` together. If they fail, the node only waits for the granted time. */
@@ -38,7 +37,7 @@ export interface ClientAttachmentOptions
   /** Called in place of `onFailure` if a call has failed because this process was blocked. */
   readonly onBlocked: (error: HedgerowError, blockedMs: number) => void;
   /** Resolves when the delivery's handler has ended. Never rejects. */
-  readonly handle: (open: OpenDelivery) => Promise<DeliveryResult["result"]>;
+  readonly handle: (open: OpenDelivery) => Promise<HandlerResult>;
 }
 
 /** One attachment at the node, from `Attach` to its loss or `Detach`. It renews, reads the stream, and sends results. */
@@ -196,6 +195,6 @@ export class ClientAttachment {
     this.#open.set(number, operation);
     const result = await handle({ delivery, grant, operation });
     this.#open.delete(number);
-    this.#results.add({ number, result });
+    this.#results.add({ number, ...result });
   }
 }

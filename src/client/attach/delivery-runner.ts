@@ -1,35 +1,39 @@
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { Handler } from "../../api/handlers.ts";
 import type { LeaderTerm } from "../../api/leader.ts";
 import type { MessageContext } from "../../api/messages.ts";
 import type { OwnedKey } from "../../api/owners.ts";
+import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
-import { HedgerowError, messageOf } from "../../errors.ts";
-import {
-  type Delivery,
-  DeliveryKind,
-  type DeliveryResult,
-} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { isRejected, messageOf, type Rejected } from "../../errors.ts";
+import { type Delivery, DeliveryKind, type StepInput } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
 import { isAbortError } from "../../portable/held-task.ts";
+import { replyBytesOf } from "../../portable/reply-bytes.ts";
+import { KeyStateRunner } from "../../portable/run-step.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import { isBytes, kindOf } from "../../runtime/value-kinds.ts";
 import type { ClientGrant } from "./client-grant.ts";
+import type { HandlerResult } from "./result-sender.ts";
 
 /** Maximum characters of a handler's error. The node passes on no more. */
 const MAX_FAILURE_CHARACTERS = 500;
+
+/** The option `keyStates` of `attach`. */
+export type MemberSteps = Pick<KeyStateRunner<unknown>, "prefixes" | "alarmTimeoutMs" | "run">;
 
 /** The handlers of `attach`, with contexts that lack `node`. */
 export interface MemberHandlers {
   readonly onSend?: Handler<MessageContext & LeaderTerm> | undefined;
   readonly onBroadcast?: Handler<MessageContext> | undefined;
   readonly onKey?: Handler<MessageContext & OwnedKey> | undefined;
+  readonly steps?: MemberSteps | undefined;
   readonly onGap?: (() => unknown) | undefined;
 }
 
@@ -47,15 +51,15 @@ interface HandlerRun {
   hasEnded: boolean;
 }
 
-type Outcome = DeliveryResult["result"];
-
 const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
   [DeliveryKind.SEND]: "onSend",
   [DeliveryKind.BROADCAST]: "onBroadcast",
   [DeliveryKind.KEY]: "onKey",
 };
 
-const REFUSED: Outcome = { case: "refused", value: true };
+const REFUSED: HandlerResult = { result: { case: "refused", value: true } };
+/** Fails each step. A node sends none to a process without `keyStates`. */
+const NO_STEPS = new KeyStateRunner("keyStates", {}, () => null);
 
 /**
  * Runs the program's handlers, for all attachments of a process. A key's handler begins only after the previous one has
@@ -64,7 +68,6 @@ const REFUSED: Outcome = { case: "refused", value: true };
 export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
   readonly #running = new AsyncContext<HandlerRun>();
-  readonly #utf8 = new TextEncoder();
   readonly #handling = new CallGate();
   #isStopped = false;
 
@@ -88,7 +91,7 @@ export class DeliveryRunner {
   }
 
   /** Resolves when the delivery's handler has ended. Never rejects. */
-  async run(open: OpenDelivery, maxReplyBytes: number): Promise<Outcome> {
+  async run(open: OpenDelivery, maxReplyBytes: number): Promise<HandlerResult> {
     const { delivery, grant, operation } = open;
     const { kind, key, callers } = delivery;
     const run: HandlerRun = { callers, hasEnded: false };
@@ -101,14 +104,14 @@ export class DeliveryRunner {
     const leaves = [this.#handling.enter(), this.work.enter(), grant?.work.enter()];
     try {
       const begin = () => inProgramTrace(delivery, handle);
-      const reply = await (callers === "" ? begin() : this.#running.run(run, begin));
-      return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
+      const returned = await (callers === "" ? begin() : this.#running.run(run, begin));
+      if (delivery.step !== undefined)
+        return stepResult(open, returned as StepOutcome, maxReplyBytes);
+      return replyResult(replyBytesOf(returned), maxReplyBytes);
     } catch (error) {
+      if (isRejected(error) && kind !== DeliveryKind.BROADCAST) return rejectionResult(error);
       this.#logFailure(open, error);
-      return {
-        case: "failure",
-        value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed(),
-      };
+      return failureResult(error);
     } finally {
       run.hasEnded = true;
       for (const leave of leaves) leave?.();
@@ -120,8 +123,8 @@ export class DeliveryRunner {
     { delivery, grant, operation }: OpenDelivery,
     run: HandlerRun,
   ): (() => unknown) | undefined {
-    const { onSend, onBroadcast, onKey } = this.handlers;
-    const { kind, data, key, id, attempt, from } = delivery;
+    const { onSend, onBroadcast, onKey, steps } = this.handlers;
+    const { kind, data, key, id, attempt, from, step } = delivery;
     // Created at first use, since most handlers never read it. A context that outlives its handler follows the grant,
     // unless its message was canceled.
     const signal = () =>
@@ -141,15 +144,19 @@ export class DeliveryRunner {
       const fence = { name: grant.name, token: grant.token };
       return onSend && (() => onSend(data, Object.assign(context(), fence)));
     }
-    if (kind !== DeliveryKind.KEY || onKey === undefined) return undefined;
-    return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
+    if (kind !== DeliveryKind.KEY) return undefined;
+    const keyContext = () => Object.assign(grant.ownedKey(key, signal), facts());
+    if (step !== undefined)
+      return () => (steps ?? NO_STEPS).run(stepRequestOf(step, data), keyContext());
+    return onKey && (() => onKey(data, keyContext()));
   }
 
   /** The sender gets no stack, and may have left. A handler that obeys its signal has not failed. */
   #logFailure({ delivery, operation }: OpenDelivery, thrown: unknown): void {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown)) return;
-    const { kind, key, id } = delivery;
-    const fields = { handler: HANDLER_NAMES[kind], ...(key && { key }), id };
+    const { kind, key, id, step } = delivery;
+    const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
+    const fields = { handler: stepHandler ?? HANDLER_NAMES[kind], ...(key && { key }), id };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
 
@@ -161,15 +168,39 @@ export class DeliveryRunner {
       return null; // the node gives the sender its error
     }
   }
+}
 
-  /** Copies the reply, since the handler may reuse its buffer. */
-  #replyBytes(reply: unknown, maxBytes: number): Uint8Array {
-    if (reply !== undefined && typeof reply !== "string" && !isBytes(reply)) {
-      const fix = "return a string, a Uint8Array or nothing";
-      throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
-    }
-    const bytes = isBytes(reply) ? new Uint8Array(reply) : this.#utf8.encode(reply ?? "");
-    checkBytes("reply", bytes, maxBytes);
-    return bytes;
-  }
+function stepRequestOf(
+  { prefix, state, isAlarm, alarmTime }: StepInput,
+  data: Uint8Array,
+): StepRequest {
+  const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
+  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt };
+}
+
+/** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
+function stepResult(
+  { grant, operation }: OpenDelivery,
+  { reply, state, alarmInMs, cancelAlarm = false, delete: deletes = false }: StepOutcome,
+  maxReplyBytes: number,
+): HandlerResult {
+  const reason: unknown = grant?.signal.aborted ? grant.signal.reason : operation.ended;
+  if (reason !== null)
+    return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
+  const change = { state, alarmInMs, cancelAlarm, delete: deletes };
+  return { ...replyResult(reply, maxReplyBytes), change };
+}
+
+function replyResult(value: Uint8Array, maxBytes: number): HandlerResult {
+  checkBytes("reply", value, maxBytes);
+  return { result: { case: "reply", value } };
+}
+
+function rejectionResult({ message, code, text }: Rejected): HandlerResult {
+  return { result: { case: "failure", value: message }, rejection: { code, text } };
+}
+
+function failureResult(thrown: unknown): HandlerResult {
+  const value = messageOf(thrown).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed();
+  return { result: { case: "failure", value } };
 }

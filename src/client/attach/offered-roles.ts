@@ -28,7 +28,8 @@ export class OfferedRoles {
     private readonly logger: Logger,
     private readonly onChange: () => void,
   ) {
-    this.#users = { leads: handlers.onSend ? 1 : 0, owns: handlers.onKey ? 1 : 0 };
+    const { onSend, onKey, steps } = handlers;
+    this.#users = { leads: onSend ? 1 : 0, owns: onKey || steps ? 1 : 0 };
   }
 
   /** The roles of a renewal. Omits those that the node lacks, as after its restart with other flags. */

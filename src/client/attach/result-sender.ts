@@ -1,17 +1,24 @@
 import { CallGate } from "../../concurrency/call-gate.ts";
-import { HedgerowError } from "../../errors.ts";
-import type { DeliveryResult } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { HedgerowError, type Rejection } from "../../errors.ts";
+import type { DeliveryResult, StepChange } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { retryPause } from "./retry-pause.ts";
 
 /** Maximum requests at once. With two, the node works on one while the other travels, and further results collect. */
 const MAX_IN_FLIGHT = 2;
-/** Maximum results of one request, and maximum bytes of its replies and failures unless it has only one. Proxies limit bodies. */
+/** Maximum results of one request, and maximum bytes of its replies, states and failures unless it has only one. Proxies limit bodies. */
 const MAX_RESULTS = 256;
 const MAX_BYTES = 262_144;
 
-type NumberedResult = Omit<DeliveryResult, "$typeName">;
+/** A `DeliveryResult` without its number. */
+export interface HandlerResult {
+  readonly result: DeliveryResult["result"];
+  readonly rejection?: Rejection;
+  readonly change?: Omit<StepChange, "$typeName" | "$unknown">;
+}
+
+type NumberedResult = HandlerResult & Pick<DeliveryResult, "number">;
 
 /** Reports the results of an attachment's deliveries, and repeats a failed request. Results that are ready share a request. */
 export class ResultSender {
@@ -48,9 +55,11 @@ export class ResultSender {
 
   #takeBatch(): NumberedResult[] {
     let bytes = 0;
-    const end = this.#waiting.findIndex(({ result }, index) => {
+    const end = this.#waiting.findIndex(({ result, rejection, change }, index) => {
       if (result.case === "reply") bytes += result.value.length;
       if (result.case === "failure") bytes += Buffer.byteLength(result.value);
+      if (rejection !== undefined) bytes += Buffer.byteLength(rejection.code + rejection.text);
+      if (change?.state !== undefined) bytes += Buffer.byteLength(change.state);
       return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
     });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
@@ -73,8 +82,10 @@ export class ResultSender {
 }
 
 /** A request that a proxy refuses for its size would never succeed, and would delay all later results. */
-function withoutReply({ number, result }: NumberedResult): NumberedResult {
-  if (result.case !== "reply") return { number, result };
-  const value = "the reply is too large for a proxy before the node: attach without the proxy";
+function withoutReply(refused: NumberedResult): NumberedResult {
+  const { number, result, change } = refused;
+  if (result.case !== "reply") return refused;
+  const what = change === undefined ? "the reply" : "the step's result";
+  const value = `${what} is too large for a proxy before the node: attach without the proxy`;
   return { number, result: { case: "failure", value } };
 }

@@ -14,8 +14,9 @@ import { HedgerowError } from "../../../src/errors.ts";
 import type { Logger } from "../../../src/observe/logger.ts";
 import { realTime } from "../../../src/runtime/real-time.ts";
 import { random, restartRandom } from "../../kit/seeds.ts";
-import type { Call } from "../case.ts";
+import type { Call, ScriptOptions } from "../case.ts";
 import type { Command, Report, ResponsePart, RunnerEvent } from "../runner-process.ts";
+import { scriptHandlers } from "./scripts.ts";
 
 /** Turns of the event loop without an event, after which the client is idle. No I/O is pending. */
 const IDLE_TURNS = 4;
@@ -77,6 +78,8 @@ class Session {
       (value = null) => this.events.push({ event: "return", number, value }),
       (error) => {
         if (!HedgerowError.is(error)) throw error;
+        const { rejection } = error;
+        if (rejection) this.#notice(`rejected with ${rejection.code} and ${rejection.text}`);
         this.events.push({ event: "failure", number, code: error.code, message: error.message });
       },
     );
@@ -85,7 +88,8 @@ class Session {
   async #call(number: number, given: Call, signal: AbortSignal): Promise<unknown> {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
-    const { background, callbacks, onSend, handlerPuts, ...ofWork } = more;
+    const { background, callbacks, onSend, handlerPuts, ...ofScripts } = more;
+    const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers, ...ofWork } = ofScripts;
     const { owner, lingerMs = 0, failures, sleeps, fromNow, bytes = 0, ...other } = ofWork;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
@@ -187,6 +191,7 @@ class Session {
         const options = {
           ...settings,
           ...(onSend && { onSend: handle }),
+          ...scriptHandlers(ofScripts),
           background,
           logger: this.#logger,
         };
@@ -293,7 +298,7 @@ class Session {
 }
 
 /** The fields of all calls. Each call uses only its own. */
-interface AllFields {
+interface AllFields extends ScriptOptions {
   readonly key: string;
   readonly name: string;
   readonly value?: string;

@@ -32,11 +32,7 @@ export class StateJson {
 
   /** Throws `invalid_argument`, with `what` as the name of `initial`. */
   constructor(what: string, initial: unknown) {
-    if (!isObject(initial))
-      throw usageError(`${what} is ${kindOf(initial)}: give an object, such as { count: 0 }`);
-    const fail = (problem: string) => usageError(`${what} ${problem}`);
-    this.#initial = faithfulJson(initial, fail);
-    checkSize(initial, this.#initial, fail);
+    this.#initial = checkedStateJson(what, initial);
     const fields = Object.entries(JSON.parse(this.#initial) as Fields);
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
   }
@@ -90,6 +86,15 @@ export class StateJson {
     }
     return null;
   }
+}
+
+/** The JSON of a state that the program gives as an option. Throws `invalid_argument`, with `what` as the option's name. */
+export function checkedStateJson(what: string, state: unknown): string {
+  const fail = (problem: string) => usageError(`${what} ${problem}`);
+  if (!isObject(state)) throw fail(`is ${kindOf(state)}: give an object, such as { count: 0 }`);
+  const json = faithfulJson(state, fail);
+  checkSize(state, json, fail);
+  return json;
 }
 
 function stateError(what: string, key: string, problem: string): HedgerowError {

@@ -1,2 +1,3 @@
 // The entry of `hedgerow-client/testing`, for Vitest, Jest and other test runners on Node and Bun.
+export { type OfflineKey, type OfflineKeyOptions, offlineKey } from "./offline-key.ts";
 export { startNode, type TestNode, type TestNodeOptions } from "./start-node.ts";

@@ -15,6 +15,8 @@ const ATTACH_FLAGS = ["--attach", "--shards", "251"];
 export interface TestNodeOptions {
   /** Whether a service can attach to the node, lead, and own the keys of 251 shards. Default false. */
   readonly attach?: boolean | undefined;
+  /** The state prefixes, for a service with `keyStates`, such as `["games/"]`. Implies `attach`. */
+  readonly statePrefixes?: readonly string[] | undefined;
   /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
   readonly flags?: readonly string[] | undefined;
 }
@@ -49,6 +51,16 @@ export interface TestNode extends AsyncDisposable {
    * await node.revokeKey("tenant-1");
    */
   revokeKey(key: string): Promise<void>;
+  /**
+   * Rings a key's alarm now, whatever its time, and resolves when the step of `onAlarm` is stored.
+   *
+   * Throws `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no service
+   * takes the alarm.
+   *
+   * @example
+   * await node.ringAlarm("games/7");
+   */
+  ringAlarm(key: string): Promise<void>;
   /**
    * Runs a schedule's job once, now, and resolves to the run when it has its `outcome`. A failed job is no error.
    *
@@ -92,6 +104,10 @@ export async function startNode(options: TestNodeOptions = {}): Promise<TestNode
       checkText("revokeKey: key", key);
       await callTestNode(address, "revoke-key", key);
     },
+    async ringAlarm(key) {
+      checkText("ringAlarm: key", key);
+      await callTestNode(address, "ring-alarm", key);
+    },
     async runSchedule(name) {
       checkText("runSchedule: name", name);
       const { time } = await callTestNode<{ time: string }>(address, "run-schedule", name);
@@ -110,13 +126,23 @@ function checkText(what: string, value: unknown): void {
   if (typeof value !== "string") throw new TypeError(`${what} is ${typeof value}: give a string`);
 }
 
-function flagsOf({ attach = false, flags = [], ...others }: TestNodeOptions): string[] {
+function flagsOf(options: TestNodeOptions): string[] {
+  const { attach, statePrefixes = [], flags = [], ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
-    throw new TypeError(`startNode: no option "${unknown}": there are attach, flags`);
+    throw new TypeError(
+      `startNode: no option "${unknown}": there are attach, flags, statePrefixes`,
+    );
   if (!Array.isArray(flags))
     throw new TypeError(
       'startNode: flags is not an array: give one such as ["--keep-versions", "1"]',
     );
-  return [...(attach ? ATTACH_FLAGS : []), ...flags];
+  if (!Array.isArray(statePrefixes))
+    throw new TypeError('startNode: statePrefixes is not an array: give one such as ["games/"]');
+  for (const prefix of statePrefixes) checkText("startNode: a state prefix", prefix);
+  const hasStates = statePrefixes.length > 0;
+  if (hasStates && attach === false)
+    throw new TypeError("startNode: statePrefixes need an attached service: drop attach: false");
+  const stateFlags = statePrefixes.map((prefix) => `--state-prefix=${prefix}`);
+  return [...(attach || hasStates ? ATTACH_FLAGS : []), ...stateFlags, ...flags];
 }

@@ -13,7 +13,7 @@ interface Refusal {
  */
 export async function callTestNode<Result = unknown>(
   address: string,
-  route: "revoke-leadership" | "revoke-key" | "run-schedule",
+  route: "revoke-leadership" | "revoke-key" | "ring-alarm" | "run-schedule",
   argument = "",
 ): Promise<Result> {
   const options = { method: "POST", headers: { accept: "application/json" }, agent: false };

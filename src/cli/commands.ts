@@ -154,6 +154,20 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
       },
     },
   },
+  alarms: {
+    summary: "count the alarms of each state prefix, and list the late and failed ones",
+    load: () => import("./alarms/list.ts"),
+    commands: {
+      list: {
+        summary: 'the same as "hedgerow alarms"',
+        load: () => import("./alarms/list.ts"),
+      },
+      retry: {
+        summary: "run the failed alarms of a prefix again, with new attempts",
+        load: () => import("./alarms/retry.ts"),
+      },
+    },
+  },
   spill: {
     summary: "store records in the memory and on the disks of the cluster",
     commands: {

@@ -12,10 +12,11 @@ import { passed, type Finding } from "../../observe/finding.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { NO_STORE } from "../../store/open.ts";
 import { describeZoneRules } from "../../schedules/zone-rules.ts";
-import { readStatus } from "../client.ts";
+import { OpenServers, readStatus, type ServerChoice } from "../client.ts";
 import { command } from "../command.ts";
 import { withOneLeader } from "../commands/attach-report.ts";
 import type { CliContext } from "../context.ts";
+import { checkAlarms } from "./alarms.ts";
 import { checkClocks } from "./clock.ts";
 import { checkCluster } from "./cluster.ts";
 import { checkGrpcPort, checkHttpPort, checkPeerPort, checkPeers } from "./network.ts";
@@ -83,6 +84,7 @@ export default command({
         answered?.attach?.nodes,
       ),
       ...checkProcesses(answered?.attach && withOneLeader(answered.attach, answered.leader)),
+      ...(running === null ? [] : await asking.race(checkNodeAlarms(context, config, running))),
     ];
     const rows = findings.map(({ ok, check, says }) => [ok ? "ok" : "FAIL", check, says]);
     const stdout = maskedOutput(context.stdout, context);
@@ -117,24 +119,38 @@ type NodeFlags = Pick<
   "httpAddr" | "clientTokenFile" | "clientTokens" | "clientTlsCert"
 >;
 
-/** Status of the node on this machine with these flags; null if none is running. Throws `unauthenticated`. */
-async function readNodeStatus(
-  context: CliContext,
-  { httpAddr, clientTokenFile: tokenFile, clientTokens, clientTlsCert }: NodeFlags,
-  timeoutMs: number,
-  request: MessageInitShape<typeof StatusRequestSchema> = {},
-): Promise<StatusResponse | null> {
+/** The node on this machine with these flags. */
+function localNode(flags: NodeFlags): ServerChoice {
+  const { httpAddr, clientTokenFile: tokenFile, clientTokens, clientTlsCert } = flags;
   const { host, port } = splitAddress(httpAddr);
   const at = joinAddress(host === "" || isWildcard(host) ? "127.0.0.1" : host, port);
   const url = `${clientTlsCert === null ? "http" : "https"}://${at}`;
   const [listed] = clientTokens === null ? [] : parseTokenList(clientTokens, "--client-tokens");
+  // `insecure`, since the certificate has the node's public name, not this machine's loopback address.
+  return { server: [url], tokenFile, token: listed?.token ?? null, insecure: true };
+}
+
+async function checkNodeAlarms(
+  context: CliContext,
+  flags: NodeFlags,
+  { members, leader }: StatusResponse,
+): Promise<Finding[]> {
+  await using node = await OpenServers.open(context, localNode(flags));
+  return await checkAlarms(node.client({ retries: 0 }), members, leader);
+}
+
+/** Status of the node on this machine with these flags; null if none is running. Throws `unauthenticated`. */
+async function readNodeStatus(
+  context: CliContext,
+  flags: NodeFlags,
+  timeoutMs: number,
+  request: MessageInitShape<typeof StatusRequestSchema> = {},
+): Promise<StatusResponse | null> {
   try {
-    // `insecure`, since the certificate has the node's public name, not this machine's loopback address.
-    const choice = { server: [url], tokenFile, token: listed?.token ?? null, insecure: true };
-    return await readStatus(context, choice, timeoutMs, request);
+    return await readStatus(context, localNode(flags), timeoutMs, request);
   } catch (error) {
     if (!HedgerowError.is(error, "unauthenticated")) throw error;
-    const message = `the node on ${httpAddr} asks for a token: give its --client-token-file or HEDGEROW_CLIENT_TOKENS`;
+    const message = `the node on ${flags.httpAddr} asks for a token: give its --client-token-file or HEDGEROW_CLIENT_TOKENS`;
     throw new HedgerowError(error.code, message, { cause: error });
   }
 }

@@ -1,0 +1,57 @@
+import {
+  AlarmPhase,
+  type AlarmStatus,
+  type PrefixAlarms,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { table } from "../output.ts";
+import { timeCell, timeJson } from "../schedules/run-output.ts";
+
+export const ALARM_COLUMNS = {
+  key: "KEY",
+  phase: "PHASE",
+  time: "DUE",
+  attempts: "ATTEMPTS",
+  error: "ERROR",
+} as const;
+
+const PHASE_NAMES: Readonly<Partial<Record<AlarmPhase, string>>> = {
+  [AlarmPhase.PENDING]: "pending",
+  [AlarmPhase.LATE]: "late",
+  [AlarmPhase.FAILED]: "failed",
+};
+
+export function alarmPhaseName(phase: AlarmPhase): string {
+  return PHASE_NAMES[phase] ?? "unknown";
+}
+
+export function alarmJson({ key, phase, time, attempts, error }: AlarmStatus) {
+  return {
+    key,
+    phase: alarmPhaseName(phase),
+    time: timeJson(time),
+    attempts,
+    error: error || null,
+  };
+}
+
+export function alarmCells(alarm: AlarmStatus): Record<keyof typeof ALARM_COLUMNS, string> {
+  const { key, phase, time, attempts, error } = alarm;
+  return {
+    key,
+    phase: alarmPhaseName(phase),
+    time: timeCell(time),
+    attempts: `${attempts}`,
+    error,
+  };
+}
+
+export function alarmCountsJson({ prefix, pending, late, failed }: PrefixAlarms) {
+  return { prefix, pending, late, failed };
+}
+
+export function alarmCountsTable(counts: readonly PrefixAlarms[]): string {
+  const rows = counts.map(({ prefix, pending, late, failed }) =>
+    [prefix, pending, late, failed].map(String),
+  );
+  return table([["PREFIX", "PENDING", "LATE", "FAILED"], ...rows]);
+}

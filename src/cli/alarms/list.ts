@@ -1,0 +1,112 @@
+import { HedgerowError } from "../../errors.ts";
+import {
+  type AlarmCountsResponse,
+  AlarmPhase,
+  type AlarmStatus,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { type HedgerowClient, withBulkClient } from "../client.ts";
+import { command } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { errorLine } from "../exit.ts";
+import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
+import { printJson, printPages } from "../output.ts";
+import {
+  ALARM_COLUMNS,
+  alarmCells,
+  alarmCountsJson,
+  alarmCountsTable,
+  alarmJson,
+  alarmPhaseName,
+} from "./alarm-output.ts";
+
+/** The largest page that a node returns. */
+const PAGE_ALARMS = 1_000;
+
+export default command({
+  flags: {
+    ...typedFlags("Alarms", {
+      prefix: {
+        ...values.anyText("PREFIX"),
+        verbatim: true,
+        help: "list only the alarms of keys with this prefix; empty: all",
+      },
+      late: { ...values.SWITCH, help: "list the alarms that have been due for over 10s" },
+      failed: { ...values.SWITCH, help: "list the alarms that ring no more until a retry" },
+      pending: { ...values.SWITCH, help: "list the alarms that will ring, including late ones" },
+    }),
+    ...BULK_CLIENT_FLAGS,
+    ...JSON_FLAG,
+  },
+  run: (context, { prefix, json, ...config }) =>
+    withBulkClient(context, config, async (client) => {
+      const { stdout, stderr } = context;
+      const { prefixes } = await client.statePrefixes({});
+      const counts =
+        prefixes.length === 0
+          ? { prefixes: [], partial: false }
+          : await readCounts(context, client, prefix);
+      const phases = phasesOf(config);
+      const pages = readAlarms(client, prefix, phases);
+      if (json) {
+        printJson(stdout, {
+          prefixes: counts?.prefixes.map(alarmCountsJson) ?? null,
+          partial: counts?.partial ?? true,
+          alarms: (await Array.fromAsync(pages)).flat().map(alarmJson),
+        });
+      } else {
+        if (prefixes.length === 0) stderr.write("there are no state prefixes, so no alarm rings\n");
+        if (counts?.prefixes.length) stdout.write(`${alarmCountsTable(counts.prefixes)}\n`);
+        if (counts?.partial) stderr.write("the leader still reads the alarms: counts may rise\n");
+        const none = `no alarm is ${phases.map(alarmPhaseName).join(" or ")}`;
+        await printPages(context, cellsOf(pages), { json, columns: ALARM_COLUMNS, none });
+      }
+      return counts === null ? 1 : 0;
+    }),
+});
+
+function phasesOf(flags: Readonly<Record<"pending" | "late" | "failed", boolean>>): AlarmPhase[] {
+  const chosen = [
+    ...(flags.pending ? [AlarmPhase.PENDING] : []),
+    ...(flags.pending || flags.late ? [AlarmPhase.LATE] : []),
+    ...(flags.failed ? [AlarmPhase.FAILED] : []),
+  ];
+  return chosen.length > 0 ? chosen : [AlarmPhase.LATE, AlarmPhase.FAILED];
+}
+
+/**
+ * The counts of the state prefixes that overlap `prefix`. Without a leader that has counts, writes the error and returns
+ * null: alarms are late just then, and their list needs only the store.
+ */
+async function readCounts(
+  { stderr }: CliContext,
+  client: HedgerowClient,
+  prefix: string,
+): Promise<Pick<AlarmCountsResponse, "prefixes" | "partial"> | null> {
+  try {
+    const { prefixes, partial } = await client.alarmCounts({});
+    const overlaps = (other: string) => other.startsWith(prefix) || prefix.startsWith(other);
+    return { prefixes: prefixes.filter((each) => overlaps(each.prefix)), partial };
+  } catch (error) {
+    if (!HedgerowError.is(error, "not_supported", "no_leader", "unavailable", "timeout"))
+      throw error;
+    stderr.write(errorLine("hedgerow alarms", error));
+    return null;
+  }
+}
+
+async function* readAlarms(
+  client: HedgerowClient,
+  prefix: string,
+  phases: AlarmPhase[],
+): AsyncGenerator<AlarmStatus[]> {
+  let after = "";
+  do {
+    const page = await client.alarms({ prefix, phases, after, limit: PAGE_ALARMS });
+    yield page.alarms;
+    after = page.next;
+  } while (after !== "");
+}
+
+async function* cellsOf(pages: AsyncIterable<AlarmStatus[]>) {
+  for await (const alarms of pages) yield alarms.map(alarmCells);
+}

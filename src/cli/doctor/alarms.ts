@@ -1,0 +1,67 @@
+import { HedgerowError } from "../../errors.ts";
+import type {
+  AlarmCountsResponse,
+  MemberStatus,
+  PrefixAlarms,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
+import type { HedgerowClient } from "../client.ts";
+
+/** Short, since the checks of store and leader already explain why a node does not respond. */
+const CALL = { timeoutMs: 2_000 };
+
+type Member = Pick<MemberStatus, "address" | "release" | "passive">;
+
+/** Checks that alarms ring. A cluster without state prefixes has no findings. `leader`: its address, or empty. */
+export async function checkAlarms(
+  client: Pick<HedgerowClient, "statePrefixes" | "alarmCounts">,
+  members: readonly Member[],
+  leader: string,
+): Promise<Finding[]> {
+  const isOlder = (address: string) =>
+    members.some((member) => member.address === address && ringsNoAlarms(member));
+  try {
+    if ((await client.statePrefixes({}, CALL)).prefixes.length === 0) return [];
+  } catch (error) {
+    if (HedgerowError.is(error, "not_supported")) return []; // an older node, or one without a log
+    return [passed("alarms", `warning: not checked: ${failedBy("alarms", error).says}`)];
+  }
+  const owners = checkOwners(members.filter(({ address }) => address !== leader));
+  if (isOlder(leader)) {
+    const problem = `the leader ${leader} has a release before 0.6.0, so no alarm rings`;
+    return [failed("alarms", problem, "update that node"), ...owners];
+  }
+  const counted = await client
+    .alarmCounts({}, CALL)
+    .then(checkCounts, (error: unknown) => [failedBy("alarms", error)]);
+  return [...owners, ...counted];
+}
+
+function ringsNoAlarms({ release }: Member): boolean {
+  return Bun.semver.satisfies(release || "0.1.0", "<0.6.0");
+}
+
+function checkOwners(members: readonly Member[]): Finding[] {
+  const older = members.filter((member) => !member.passive && ringsNoAlarms(member));
+  if (older.length === 0) return [];
+  const addresses = older.map(({ address }) => address).join(", ");
+  const problem = `alarms wait while a release before 0.6.0 owns their keys, as at ${addresses}`;
+  return [failed("alarms", problem, "finish the update")];
+}
+
+function checkCounts({ prefixes, partial }: AlarmCountsResponse): Finding[] {
+  const problems = prefixes.flatMap(problemsOf);
+  if (problems.length > 0) return problems;
+  if (partial) return [passed("alarms", "warning: the leader still reads them: try again soon")];
+  const pending = prefixes.reduce((sum, each) => sum + each.pending, 0);
+  return [passed("alarms", `${pending} pending, none late or failed`)];
+}
+
+function problemsOf({ prefix, late, failed: failures }: PrefixAlarms): Finding[] {
+  const lateFix = `check that the keys' owners have a handler for alarms; "hedgerow alarms --late" lists the keys`;
+  const failedFix = `read the errors with "hedgerow alarms --failed", then run "hedgerow alarms retry ${prefix}"`;
+  return [
+    ...(late > 0 ? [failed("alarms", `${late} late under ${prefix}`, lateFix)] : []),
+    ...(failures > 0 ? [failed("alarms", `${failures} failed under ${prefix}`, failedFix)] : []),
+  ];
+}

@@ -1,0 +1,92 @@
+// `hedgerow alarms` and the check of `doctor`, against a server with given responses.
+import { expect, test } from "bun:test";
+import { Code, ConnectError, createConnectRouter, type ServiceImpl } from "@connectrpc/connect";
+import { createFetchHandler } from "@connectrpc/connect/protocol";
+import { checkAlarms } from "../../../src/cli/doctor/alarms.ts";
+import { createClient } from "../../../src/client/client.ts";
+import { AlarmPhase, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { atEnd } from "../../kit/at-end.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+
+type Methods = Partial<ServiceImpl<typeof HedgerowService>>;
+
+const OLDER_LEADER = "the leader rings no alarms: update it";
+/** The token of the next page, by that of a page. The second page is empty. */
+const NEXT: Readonly<Record<string, string>> = { "": "a", a: "b", b: "" };
+
+const METHODS: Methods = {
+  status: () => ({ node: "a:1" }),
+  statePrefixes: () => ({ prefixes: ["orders/"] }),
+  alarmCounts: () => ({ prefixes: [{ prefix: "orders/", pending: 5 }] }),
+  alarms: ({ after }) => ({
+    alarms: after === "a" ? [] : [{ key: `orders/1${after}`, phase: AlarmPhase.LATE }],
+    next: NEXT[after] ?? "",
+  }),
+  retryAlarms: ({ after }) => ({ retried: after === "a" ? 0 : 2, next: NEXT[after] ?? "" }),
+};
+
+function refuse(): never {
+  throw new ConnectError(OLDER_LEADER, Code.Unimplemented);
+}
+
+function serveMethods(replaced: Methods = {}): string {
+  const { handlers } = createConnectRouter().service(HedgerowService, { ...METHODS, ...replaced });
+  const routes = Object.fromEntries(
+    handlers.map((handler) => [handler.requestPath, createFetchHandler(handler)]),
+  );
+  const server = Bun.serve({ hostname: "127.0.0.1", port: 0, routes });
+  atEnd(() => server.stop(true));
+  return server.url.origin;
+}
+
+const alarms = (words: readonly string[], replaced?: Methods) =>
+  cli(["alarms", ...words, "--server", serveMethods(replaced)]);
+
+test("the list and a retry take all pages, also after an empty one", async () => {
+  expect((await alarms([])).stdout).toMatch(/^orders\/1 +late.*\norders\/1b +late/m);
+  expect((await alarms(["retry", "orders/"])).stdout).toBe("4 failed alarms are due again\n");
+});
+
+test("a retry refuses an empty prefix", async () => {
+  expect(await alarms(["retry", ""])).toMatchObject({ code: 2, stdout: "" });
+});
+
+test("without the leader's counts the alarms are still listed, and the command fails", async () => {
+  const { code, stdout, stderr } = await alarms(["--json"], { alarmCounts: refuse });
+  expect(JSON.parse(stdout)).toMatchObject({ prefixes: null, alarms: [{}, {}] });
+  expect([code, stderr]).toEqual([1, expect.stringContaining("not_supported")]);
+});
+
+const member = (address: string, release: string, passive = false) => ({
+  address,
+  release,
+  passive,
+});
+
+async function findings(
+  members: ReturnType<typeof member>[],
+  replaced?: Methods,
+): Promise<string[]> {
+  const client = createClient({ addresses: [serveMethods(replaced)], retries: 0 });
+  const found = await checkAlarms(client, members, "a:1");
+  return found.map(({ ok, says }) => `${ok ? "ok" : "FAIL"} ${says}`);
+}
+
+test("doctor names a leader and owners that are too old to ring, but no passive node", async () => {
+  const members = [
+    member("a:1", "0.5.0"),
+    member("b:1", ""),
+    member("c:1", "0.5.0", true),
+    member("d:1", "0.6.0"),
+  ];
+  expect(await findings(members)).toEqual([
+    "FAIL the leader a:1 has a release before 0.6.0, so no alarm rings: update that node",
+    "FAIL alarms wait while a release before 0.6.0 owns their keys, as at b:1: finish the update",
+  ]);
+});
+
+test("doctor says nothing of alarms without state prefixes, or at an older node", async () => {
+  const members = [member("a:1", "0.5.0")];
+  expect(await findings(members, { statePrefixes: () => ({}) })).toEqual([]);
+  expect(await findings(members, { statePrefixes: refuse })).toEqual([]);
+});

@@ -200,6 +200,27 @@ groups:
           summary: A task of the {{ $labels.kind }} in {{ $labels.job }} keeps failing.
           description: A function of whileLeader, whileOwner or whileLocked throws. The service's log has the error, in the lines "task failed".
           runbook: docs/operate/runbook.md#a-job-failed
+      # The ranges of 3 minutes bridge a change of the leader, which counts all alarms.
+      - alert: HedgerowAlarmsFailed
+        expr: |
+          max by (namespace, job, prefix) (last_over_time(hedgerow_alarms{phase="failed"}[3m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} have failed, and ring no more.
+          description: '"hedgerow alarms --failed" shows the errors, and "hedgerow alarms retry {{ $labels.prefix }}" runs the alarms again.'
+          runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
+      # `for` outlasts the range, so the last count of a crashed leader does not alert.
+      - alert: HedgerowAlarmsLate
+        expr: |
+          max by (namespace, job, prefix) (last_over_time(hedgerow_alarms{phase="late"}[3m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} are due, but do not ring in time.
+          description: '"hedgerow alarms --late" lists the keys. Check that their owners run, and have a handler for alarms.'
+          runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
       - alert: HedgerowSpillNearlyFull
         expr: |
           sum by (namespace, job, medium) (hedgerow_spill_used_bytes)

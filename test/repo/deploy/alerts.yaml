@@ -332,3 +332,46 @@ tests:
         eval_time: 24h10m
         exp_samples:
           - { labels: '{alertname="HedgerowSchedulePaused", schedule="report"}', value: 1 }
+  - name: failed alarms alert through a change of the leader until their retry, and late ones only if they stay late
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="b"}', values: "1x30" }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="a", prefix="orders/", phase="failed"}',
+          values: "0x4 2x4 stale",
+        }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="b", prefix="orders/", phase="failed"}',
+          values: "_x11 2x8 0x10",
+        }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="a", prefix="games/", phase="late"}',
+          values: "7x9 stale",
+        }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="b", prefix="games/", phase="late"}',
+          values: "_x11 7x8 0x10",
+        }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="a", prefix="burst/", phase="late"}',
+          values: "0x8 900 stale",
+        }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="b", prefix="burst/", phase="late"}',
+          values: "_x11 900 0x18",
+        }
+      - {
+          series: 'hedgerow_alarms{job="h", instance="b", prefix="burst/", phase="pending"}',
+          values: "_x11 5000x19",
+        }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: [] }
+      - expr: count by (alertname, prefix) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="HedgerowAlarmsFailed", prefix="orders/"}', value: 1 }
+          - { labels: '{alertname="HedgerowAlarmsLate", prefix="games/"}', value: 1 }
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [] }
+      - expr: count_over_time(ALERTS{alertstate="firing", prefix="burst/"}[30m])
+        eval_time: 30m
+        exp_samples: []

@@ -45,6 +45,8 @@ test.each([
   "hedgerow_attached_processes",
   "hedgerow_grants_expired_total",
   "hedgerow_schedule_paused",
+  "hedgerow_alarms",
+  "hedgerow_steps_total",
 ])("the dashboard shows %s", async (metric) => {
   expect(await read("dashboard.json")).toContain(`${metric}{`);
 });

@@ -15,6 +15,7 @@ import { LogFormat } from "./log-format.ts";
 import { LogReader } from "./read/log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
 import type { LogOptions, StoredLogOptions } from "./options.ts";
+import { StatePrefixes } from "./state-prefixes/state-prefixes.ts";
 
 /** The parts of a log that has a table. */
 interface LogParts {
@@ -37,20 +38,26 @@ interface LogParts {
  */
 export class Log {
   /** Handlers for requests from other nodes. */
-  readonly routes: readonly PeerRoute[] = [
-    ...commitRoutes(() => this.#open().server),
-    serve(LogService.method.reportDueRows, async () => {
-      this.expiry?.dueRowsWritten();
-      return {};
-    }),
-    ...LogReader.routes(() => this.reader),
-  ];
+  readonly routes: readonly PeerRoute[];
+  readonly statePrefixes: StatePrefixes;
   readonly #parts: LogParts | null;
 
   constructor(options: LogOptions) {
     const purgeDue: PurgeDue = (seen, remainingMs) =>
       this.#open().expiry.purgeDue(seen, remainingMs);
-    this.#parts = options.store && openParts({ ...options, store: options.store, purgeDue });
+    const { store } = options;
+    const statePrefixes = new StatePrefixes(options);
+    this.statePrefixes = statePrefixes;
+    this.#parts = store && openParts({ ...options, store, purgeDue, statePrefixes });
+    this.routes = [
+      ...commitRoutes(() => this.#open().server),
+      serve(LogService.method.reportDueRows, async () => {
+        this.expiry?.dueRowsWritten();
+        return {};
+      }),
+      ...LogReader.routes(() => this.reader),
+      ...statePrefixes.routes,
+    ];
   }
 
   /** Throws `not_supported` without a log table. */
@@ -108,6 +115,7 @@ export class Log {
 
   memberJoined(address: string): void {
     this.#parts?.format.memberJoined(address);
+    this.statePrefixes.memberJoined(address);
   }
 
   #open(): LogParts {

@@ -4,6 +4,7 @@ import { COMMON_LIMITS, type EntryLimits, SPANNER_LIMITS } from "../limits.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { PurgeDue } from "./expiry/purge-due.ts";
 import type { Fence, LockStore, LogStore, SettingStore } from "../store/ports.ts";
+import type { StatePrefixes } from "./state-prefixes/state-prefixes.ts";
 
 /** Versions to keep of each key: the newest ones, and those younger than an age. */
 export interface Retention {
@@ -17,6 +18,8 @@ export interface LogOptions extends LeaderAccess {
   /** null: no log table is configured. */
   readonly store: LogStore | null;
   readonly settings: SettingStore;
+  /** Name of the cluster's lock. */
+  readonly lockName: string;
   /** Whether programs of Go's hedge can use this kind of store. */
   readonly mayHaveGoReaders: boolean;
   readonly locks: LockStore;
@@ -49,6 +52,7 @@ export interface LogOptions extends LeaderAccess {
 export type StoredLogOptions = LogOptions & {
   readonly store: LogStore;
   readonly purgeDue: PurgeDue;
+  readonly statePrefixes: StatePrefixes;
 };
 
 /** Limits of users' keys and values. They include all that a program of Go's hedge can have written. */

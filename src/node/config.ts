@@ -62,6 +62,8 @@ export interface NodeConfig extends Handlers {
   readonly logger: Logger;
   /** Sharding of keys, the same on all nodes; undefined: keys have no owners. */
   readonly sharding?: Sharding | undefined;
+  /** State prefixes that the node adds to the cluster's at its start. Needs `sharding`. */
+  readonly statePrefixes?: readonly string[] | undefined;
   readonly onKey?: KeyHandler | undefined;
   readonly route?: Route | undefined;
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;

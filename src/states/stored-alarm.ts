@@ -1,5 +1,4 @@
-/** The alarm of the key `games/7` is the ordinary key `__alarms/games/7`. So older leaders commit it, and exports have it. */
-export const ALARM_ROWS = "__alarms/";
+export { ALARM_ROWS } from "../keys/read/prefix-rules.ts";
 
 /** An alarm is late when it has been due for this long: more than a take-over with the default lease needs. */
 export const LATE_ALARM_MS = 10_000;

@@ -11,6 +11,7 @@ import { CONTROL_VARIABLE } from "./node-commands.ts";
 import { checkPortsFree, nodeEnvironment, planNodes, serveArguments } from "./plan.ts";
 import { DevSession } from "./session.ts";
 import { devView } from "./view.ts";
+import { checkPrefixesHaveShards } from "../state-prefix-flag.ts";
 import { JSON_FLAG, SERVE_FLAGS, typedFlags, values } from "../flags.ts";
 
 export default command({
@@ -47,6 +48,7 @@ export default command({
       keepAge: SERVE_FLAGS.keepAge,
       shards: SERVE_FLAGS.shards,
       placement: SERVE_FLAGS.placement,
+      statePrefix: SERVE_FLAGS.statePrefix,
       attach: SERVE_FLAGS.attach,
       spillMemory: {
         ...SERVE_FLAGS.spillMemory,
@@ -61,6 +63,7 @@ export default command({
   },
   async run(context, config) {
     // Checks everything before there is anything to clean up.
+    checkPrefixesHaveShards(config);
     const planned = planNodes(config.nodes, config);
     checkPortsFree(planned);
     const temporary = config.store === null ? await mkdtemp(join(tmpdir(), "hedgerow-dev-")) : null;

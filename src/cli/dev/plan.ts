@@ -18,7 +18,7 @@ export interface PlannedNode extends Ports {
 /** Settings that all nodes share. Nodes without a store find each other at `peerPort`, that of the first node. */
 type SharedByNodes = Pick<
   ServeConfig,
-  "store" | "keepVersions" | "keepAge" | "shards" | "placement" | "attach"
+  "store" | "keepVersions" | "keepAge" | "shards" | "placement" | "statePrefix" | "attach"
 > &
   Readonly<Record<"peerPort" | "lease" | "spillMemory" | "spillDisk", number>>;
 
@@ -86,6 +86,7 @@ export function serveArguments(node: PlannedNode, shared: SharedByNodes): string
     ...["--keep-versions", shared.keepVersions?.toString() ?? ""],
     ...["--keep-age", shared.keepAge === null ? "" : `${shared.keepAge}ms`],
     ...["--shards", shared.shards?.toString() ?? "", "--placement", shared.placement],
+    ...shared.statePrefix.map((prefix) => `--state-prefix=${prefix}`),
     ...(shared.attach ? ["--attach"] : []),
     ...["--spill-memory", `${shared.spillMemory}`, "--spill-disk", `${shared.spillDisk}`],
     ...["--log-level", "warn", "--log-format", "pretty"],

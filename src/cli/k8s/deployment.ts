@@ -136,7 +136,7 @@ ${clusterVariables(config, names)}
             - name: HEDGEROW_SPILL_MEMORY
               value: 128MiB
 ${clientVariables(config)}
-${shardsVariable(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
+${shardsVariable(config)}${statePrefixVariable(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
 ${port("peer", PORTS.peer)}
 ${port("http", PORTS.http)}${config.grpc ? `\n${port("grpc", PORTS.grpc)}` : ""}
 ${startupProbe("http")}
@@ -243,6 +243,15 @@ function shardsVariable({ shards }: ManifestConfig): string {
   if (shards === null) return "";
   return `            - name: HEDGEROW_SHARDS
               value: "${shards}"
+`;
+}
+
+function statePrefixVariable({ statePrefix }: ManifestConfig): string {
+  if (statePrefix.length === 0) return "";
+  // Kubernetes would expand `$(NAME)`, and turns `$$` into `$`.
+  const value = statePrefix.join(",").split("$").join("$$");
+  return `            - name: HEDGEROW_STATE_PREFIX
+              value: ${JSON.stringify(value)}
 `;
 }
 

@@ -1,6 +1,7 @@
 import { usageError } from "../../errors.ts";
 import { postgres } from "../../store/postgres/adapter.ts";
 import { command } from "../command.ts";
+import { checkPrefixesHaveShards } from "../state-prefix-flag.ts";
 import { JSON_FLAG } from "../flags.ts";
 import { printJson } from "../output.ts";
 import {
@@ -36,12 +37,14 @@ export default command({
 });
 
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */
-function checkMode({ mode, http, grpc, newTokens, serviceImage, shards }: ManifestFlags): void {
+function checkMode(flags: ManifestFlags): void {
+  const { mode, http, grpc, newTokens, serviceImage, shards, statePrefix } = flags;
   if (mode === "binary" && serviceImage !== SERVICE_TO_EDIT) {
     const fix = "whose pods run no service: give --mode attach, sidecar or library";
     throw usageError(`--service-image does not fit --mode binary, ${fix}`);
   }
   if (mode !== "library") {
+    checkPrefixesHaveShards(flags);
     if (!http) return;
     throw usageError(
       `--http does not fit --mode ${mode}, which always has that listener: leave it out`,
@@ -50,6 +53,11 @@ function checkMode({ mode, http, grpc, newTokens, serviceImage, shards }: Manife
   if (shards !== null) {
     throw usageError(
       "--shards does not fit --mode library: pass the option shards to Hedgerow.start",
+    );
+  }
+  if (statePrefix.length > 0) {
+    throw usageError(
+      "--state-prefix does not fit --mode library: pass the option keyStates to Hedgerow.start",
     );
   }
   if (grpc) {

@@ -111,6 +111,10 @@ export const MANIFEST_FLAGS = {
       ...values.optionalShards,
       help: "number of shards, a prime, such as 251 for up to 25 pods; empty: keys have no owners",
     },
+    statePrefix: {
+      ...values.statePrefixList,
+      help: "each key with this prefix has a state and an alarm; needs --shards",
+    },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {
       ...values.SWITCH,

@@ -5,6 +5,9 @@ export const SCHEDULE_ROWS = "__schedule/";
 /** The first key after the rows of schedules. */
 export const PAST_SCHEDULE_ROWS = "__schedule0";
 
+/** The alarm of the key `games/7` is the ordinary key `__alarms/games/7`. So older leaders commit it, and exports have it. */
+export const ALARM_ROWS = "__alarms/";
+
 /** Checks a prefix of users' keys. Empty: all keys. */
 export function checkPrefix(prefix: string): void {
   if (prefix !== "") checkUserKey(prefix);

@@ -169,6 +169,12 @@ export interface HedgerowOptions {
    */
   readonly placement?: PlacementName | undefined;
   /**
+   * Prefixes whose keys have a state and an alarm, and keep their older versions only for a minute. The cluster stores
+   * them until `hedgerow states remove`. Needs `shards`. The start fails with `conflict` if a new prefix has keys
+   * already, and with `invalid_argument` if it overlaps another.
+   */
+  readonly statePrefixes?: readonly string[] | undefined;
+  /**
    * Sends HTTP requests to the owner of their key. Clients connect to `listen` of any node, and the owner's
    * application gets the request at `to`. Addresses are `host:port`. Without a host, `listen` uses all interfaces, and
    * `to` this machine. Needs `shards`.
@@ -458,6 +464,7 @@ const tlsSchema = z.union([
 
 const schema = z.strictObject({
   ...OPTION_SCHEMAS,
+  statePrefixes: z._default(kinds.statePrefixArray, []), // as text, a comma would split a prefix
   storePassword: handler<"storePassword">(),
   listen: z._default(z.boolean(), true),
   network: z.optional(
@@ -509,6 +516,7 @@ export function checkOptions(options: HedgerowOptions) {
   }
   const { data } = parsed;
   if (data.hedgePeers) checkHedgePeers(data);
+  checkStatePrefixes(data);
   const { sharder, maxMessage: maxMessageBytes, maxStreams, syncInterval: syncIntervalMs } = data;
   return {
     ...data,
@@ -560,6 +568,18 @@ function passiveOptions(given: HedgerowOptions) {
   if (name !== undefined) throw passiveError(name);
   if (given.state === "participant") throw passiveError("state");
   return { ...PASSIVE_HANDLERS, state: "viewer" as const };
+}
+
+/** Throws `invalid_argument` for state prefixes on a node that cannot keep states. */
+function checkStatePrefixes({ statePrefixes, shards, logTable }: GivenOptions): void {
+  if (statePrefixes.length === 0) return;
+  const option = "statePrefixes (--state-prefix)";
+  if (shards === null)
+    throw usageError(
+      `${option}: keys have no owners: give all nodes shards (--shards), such as 251`,
+    );
+  if (logTable === null)
+    throw usageError(`${option}: states are kept in the log table, and there is none: name one`);
 }
 
 /** Throws `invalid_argument` for an invalid number of shards, and for options that need `shards` without it. */

@@ -1,5 +1,6 @@
 import * as z from "zod/mini";
 import { messageOf } from "../../errors.ts";
+import { statePrefixesProblem } from "../../keys/state-prefixes/prefix-checks.ts";
 import { isShardCount, SHARDS_FIX } from "../../owners/sharding.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../rpc/limits.ts";
 import { ambiguousUnitProblem, parseDuration } from "../../runtime/duration.ts";
@@ -262,6 +263,24 @@ export const hostList = list(
   "give host names without a port, as in a.example.com, several joined by commas",
   (text) => (/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/i.test(text) ? text.toLowerCase() : undefined),
 );
+
+/** The state prefixes of the library's option. */
+export const statePrefixArray = z
+  .array(z.string("give an array of strings"), "give an array of strings")
+  .check(({ value, issues }) => {
+    const message = issues.length === 0 ? statePrefixesProblem(value) : null;
+    if (message !== null) issues.push({ code: "custom", message, input: value });
+  });
+
+/** `games/,orders/`. An empty item is refused, since it may come from an unset shell variable. */
+export const statePrefixList = {
+  value: "PREFIX,...",
+  schema: z.pipe(
+    z.transform((text: string) => (text === "" ? [] : text.split(",").map((item) => item.trim()))),
+    statePrefixArray,
+  ) as z.ZodMiniType<readonly string[], string>,
+  neverEmpty: "give a prefix, such as games/",
+};
 
 function list(value: string, fix: string, readItem: Read<string>) {
   return readable(value, fix, (text): readonly string[] | undefined => {

@@ -176,6 +176,11 @@ export const SETTINGS = {
       fallback: "rendezvous",
       help: "how nodes share the shards: rendezvous moves the fewest; maglev agrees with an Envoy gateway whose table size is --shards; same on all nodes",
     },
+    statePrefix: {
+      ...kinds.statePrefixList,
+      option: "statePrefixes",
+      help: "each key with this prefix has a state and an alarm, and keeps its older versions only for a minute; the cluster stores the prefix until `states remove`; needs --shards",
+    },
     route: {
       ...kinds.optionalListenAddress,
       value: "HOST:PORT",

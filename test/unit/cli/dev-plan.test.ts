@@ -4,6 +4,7 @@ import { type Environment, flagName, resolveFlags } from "../../../src/cli/flag.
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
 
 const shared = {
+  statePrefix: [],
   store: "sqlite:/tmp/x.db",
   lease: 2_500,
   shards: 251,

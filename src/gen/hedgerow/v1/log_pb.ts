@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/log.proto.
  */
 export const file_hedgerow_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChVoZWRnZXJvdy92MS9sb2cucHJvdG8SC2hlZGdlcm93LnYxIkIKDUNvbW1pdFJlcXVlc3QSJQoGd3JpdGVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuTG9nV3JpdGUSCgoCaWQYAiABKAEiwAEKCExvZ1dyaXRlEgoKAmlkGAEgASgJEicKB2NoYW5nZXMYAiADKAsyFi5oZWRnZXJvdy52MS5Mb2dDaGFuZ2USLQoKY29uZGl0aW9ucxgDIAMoCzIZLmhlZGdlcm93LnYxLkxvZ0NvbmRpdGlvbhISCgpmZW5jZV9uYW1lGAQgASgJEhMKC2ZlbmNlX3Rva2VuGAUgASgEEhIKCnRpbWVvdXRfbXMYBiABKA0SEwoLdmFsaWRfdW50aWwYByABKAEiNQoJTG9nQ2hhbmdlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIMCgRtYXJrGAMgASgJIiwKDExvZ0NvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJdCg5Db21taXRSZXNwb25zZRISCgp0aW1lc3RhbXBzGAEgAygBEikKCGZhaWx1cmVzGAIgAygLMhcuaGVkZ2Vyb3cudjEuTG9nRmFpbHVyZRIMCgR0aW1lGAMgASgBIl0KCkxvZ0ZhaWx1cmUSDQoFaW5kZXgYASABKA0SJgoFZXJyb3IYAiABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEhAKA2tleRgDIAEoCUgAiAEBQgYKBF9rZXkiFgoUUmVwb3J0RHVlUm93c1JlcXVlc3QiFwoVUmVwb3J0RHVlUm93c1Jlc3BvbnNlMqcBCgpMb2dTZXJ2aWNlEkEKBkNvbW1pdBIaLmhlZGdlcm93LnYxLkNvbW1pdFJlcXVlc3QaGy5oZWRnZXJvdy52MS5Db21taXRSZXNwb25zZRJWCg1SZXBvcnREdWVSb3dzEiEuaGVkZ2Vyb3cudjEuUmVwb3J0RHVlUm93c1JlcXVlc3QaIi5oZWRnZXJvdy52MS5SZXBvcnREdWVSb3dzUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_peer]);
+  fileDesc("ChVoZWRnZXJvdy92MS9sb2cucHJvdG8SC2hlZGdlcm93LnYxIkIKDUNvbW1pdFJlcXVlc3QSJQoGd3JpdGVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuTG9nV3JpdGUSCgoCaWQYAiABKAEiwAEKCExvZ1dyaXRlEgoKAmlkGAEgASgJEicKB2NoYW5nZXMYAiADKAsyFi5oZWRnZXJvdy52MS5Mb2dDaGFuZ2USLQoKY29uZGl0aW9ucxgDIAMoCzIZLmhlZGdlcm93LnYxLkxvZ0NvbmRpdGlvbhISCgpmZW5jZV9uYW1lGAQgASgJEhMKC2ZlbmNlX3Rva2VuGAUgASgEEhIKCnRpbWVvdXRfbXMYBiABKA0SEwoLdmFsaWRfdW50aWwYByABKAEiNQoJTG9nQ2hhbmdlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIMCgRtYXJrGAMgASgJIiwKDExvZ0NvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJdCg5Db21taXRSZXNwb25zZRISCgp0aW1lc3RhbXBzGAEgAygBEikKCGZhaWx1cmVzGAIgAygLMhcuaGVkZ2Vyb3cudjEuTG9nRmFpbHVyZRIMCgR0aW1lGAMgASgBIl0KCkxvZ0ZhaWx1cmUSDQoFaW5kZXgYASABKA0SJgoFZXJyb3IYAiABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEhAKA2tleRgDIAEoCUgAiAEBQgYKBF9rZXkiFgoUUmVwb3J0RHVlUm93c1JlcXVlc3QiFwoVUmVwb3J0RHVlUm93c1Jlc3BvbnNlIikKFkNvbXBhcmVQcmVmaXhlc1JlcXVlc3QSDwoHc2V0dGluZxgBIAEoCSIqChdDb21wYXJlUHJlZml4ZXNSZXNwb25zZRIPCgdzZXR0aW5nGAEgASgJMoUCCgpMb2dTZXJ2aWNlEkEKBkNvbW1pdBIaLmhlZGdlcm93LnYxLkNvbW1pdFJlcXVlc3QaGy5oZWRnZXJvdy52MS5Db21taXRSZXNwb25zZRJWCg1SZXBvcnREdWVSb3dzEiEuaGVkZ2Vyb3cudjEuUmVwb3J0RHVlUm93c1JlcXVlc3QaIi5oZWRnZXJvdy52MS5SZXBvcnREdWVSb3dzUmVzcG9uc2USXAoPQ29tcGFyZVByZWZpeGVzEiMuaGVkZ2Vyb3cudjEuQ29tcGFyZVByZWZpeGVzUmVxdWVzdBokLmhlZGdlcm93LnYxLkNvbXBhcmVQcmVmaXhlc1Jlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_peer]);
 
 /**
  * @generated from message hedgerow.v1.CommitRequest
@@ -241,6 +241,44 @@ export const ReportDueRowsResponseSchema: GenMessage<ReportDueRowsResponse> = /*
   messageDesc(file_hedgerow_v1_log, 7);
 
 /**
+ * @generated from message hedgerow.v1.ComparePrefixesRequest
+ */
+export type ComparePrefixesRequest = Message<"hedgerow.v1.ComparePrefixesRequest"> & {
+  /**
+   * The text of the setting, as the sender knows it.
+   *
+   * @generated from field: string setting = 1;
+   */
+  setting: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.ComparePrefixesRequest.
+ * Use `create(ComparePrefixesRequestSchema)` to create a new message.
+ */
+export const ComparePrefixesRequestSchema: GenMessage<ComparePrefixesRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_log, 8);
+
+/**
+ * @generated from message hedgerow.v1.ComparePrefixesResponse
+ */
+export type ComparePrefixesResponse = Message<"hedgerow.v1.ComparePrefixesResponse"> & {
+  /**
+   * The text that the receiver knows now. Empty: the setting does not exist.
+   *
+   * @generated from field: string setting = 1;
+   */
+  setting: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.ComparePrefixesResponse.
+ * Use `create(ComparePrefixesResponseSchema)` to create a new message.
+ */
+export const ComparePrefixesResponseSchema: GenMessage<ComparePrefixesResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_log, 9);
+
+/**
  * @generated from service hedgerow.v1.LogService
  */
 export const LogService: GenService<{
@@ -263,6 +301,16 @@ export const LogService: GenService<{
     methodKind: "unary";
     input: typeof ReportDueRowsRequestSchema;
     output: typeof ReportDueRowsResponseSchema;
+  },
+  /**
+   * Compares two members' copies of the state prefixes. The receiver reads the store if its copy differs.
+   *
+   * @generated from rpc hedgerow.v1.LogService.ComparePrefixes
+   */
+  comparePrefixes: {
+    methodKind: "unary";
+    input: typeof ComparePrefixesRequestSchema;
+    output: typeof ComparePrefixesResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_log, 0);

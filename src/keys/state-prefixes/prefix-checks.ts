@@ -1,0 +1,39 @@
+import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
+import { exceeds } from "../../limits.ts";
+
+/** With `__alarms/` before it, a prefix stays within the 300 characters by which every store keeps keys in order. */
+export const MAX_STATE_PREFIX_BYTES = 200;
+
+/** A flag splits its list at commas, and drops white space and quotes around its value. No store keeps a NUL. */
+const UNTYPABLE = /[,"'\s\p{Cc}]/u;
+
+/** Whether a key can have both prefixes. */
+export function prefixesOverlap(a: string, b: string): boolean {
+  return a.startsWith(b) || b.startsWith(a);
+}
+
+/** The problem of a cluster's state prefixes, with its fix; null if there is none. Repeated prefixes count once. */
+export function statePrefixesProblem(prefixes: readonly string[]): string | null {
+  const unique = [...new Set(prefixes)];
+  for (const [i, prefix] of unique.entries()) {
+    const problem = prefixProblem(prefix);
+    if (problem !== null) return problem;
+    const other = unique.slice(0, i).find((earlier) => prefixesOverlap(earlier, prefix));
+    if (other === undefined) continue;
+    const fix = "choose a prefix that shares no key with another";
+    return `the state prefix ${JSON.stringify(prefix)} overlaps ${JSON.stringify(other)}: ${fix}`;
+  }
+  return null;
+}
+
+function prefixProblem(prefix: string): string | null {
+  if (prefix === "") return "a state prefix is empty: give one, such as games/";
+  if (exceeds(prefix, MAX_STATE_PREFIX_BYTES))
+    return `a state prefix has more than ${MAX_STATE_PREFIX_BYTES} bytes: shorten it`;
+  const named = `the state prefix ${JSON.stringify(prefix)}`;
+  if (UNTYPABLE.test(prefix) || !prefix.isWellFormed())
+    return `${named} has a comma, a quote, white space or an unprintable character: leave it out`;
+  const own = ["__", SCHEDULE_PREFIX].find((each) => prefixesOverlap(each, prefix));
+  if (own === undefined) return null;
+  return `${named} overlaps Hedgerow's own keys, which begin with ${own}: choose another`;
+}

@@ -1,0 +1,31 @@
+import { HedgerowError } from "../../errors.ts";
+import { exceeds, MAX_NAME_BYTES } from "../../limits.ts";
+
+// A cluster's state prefixes are one setting: a sorted array in JSON. Older releases neither read nor change it.
+
+export function prefixSettingName(lockName: string): string {
+  return `state-prefixes/${lockName}`;
+}
+
+/** Throws `too_large` if the prefixes do not fit into a setting. */
+export function formatPrefixSetting(prefixes: readonly string[]): string {
+  const text = JSON.stringify([...new Set(prefixes)].sort());
+  if (!exceeds(text, MAX_NAME_BYTES)) return text;
+  const problem = `the list of state prefixes would have more than ${MAX_NAME_BYTES} bytes`;
+  throw new HedgerowError("too_large", `${problem}: use fewer or shorter prefixes`);
+}
+
+/** `text` is null if no prefix was ever added. Throws `store_failed` for a row that was edited by hand. */
+export function parsePrefixSetting(text: string | null): readonly string[] {
+  const problem = "the stored state prefixes are no JSON array of texts";
+  const fix = "correct the lock table's row that has state-prefixes/ in its name";
+  let cause: unknown;
+  try {
+    const parsed: unknown = JSON.parse(text ?? "[]");
+    if (Array.isArray(parsed) && parsed.every((each) => typeof each === "string" && each !== ""))
+      return parsed;
+  } catch (error) {
+    cause = error;
+  }
+  throw new HedgerowError("store_failed", `${problem}: ${fix}`, { cause });
+}

@@ -1,0 +1,213 @@
+import { HedgerowError, usageError } from "../../errors.ts";
+import type { PeerRoute } from "../../rpc/port.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import type { LogStore } from "../../store/ports.ts";
+import type { LogOptions } from "../options.ts";
+import { ALARM_ROWS } from "../read/prefix-rules.ts";
+import {
+  PrefixAnnouncer,
+  type PrefixAnnouncerOptions,
+  type UnawareMember,
+} from "./prefix-announcer.ts";
+import { prefixesOverlap, statePrefixesProblem } from "./prefix-checks.ts";
+import { formatPrefixSetting, parsePrefixSetting, prefixSettingName } from "./prefix-setting.ts";
+
+type StatePrefixesOptions = PrefixAnnouncerOptions &
+  Pick<LogOptions, "store" | "settings" | "lockName" | "otherLocks">;
+
+export interface AddPrefixOptions extends CallOptions {
+  /** Confirms that the older versions of existing keys may be deleted. */
+  readonly trimHistory?: boolean | undefined;
+}
+
+/**
+ * The prefixes whose keys have a state and an alarm: a setting of the cluster, and this node's copy of it. A node with
+ * shards reads the setting at its start. The `PrefixAnnouncer` keeps the copies current.
+ */
+export class StatePrefixes {
+  readonly #announcer: PrefixAnnouncer;
+  readonly #observers = new Set<(prefixes: readonly string[]) => void>();
+  #text: string | null = null;
+  #prefixes: readonly string[] = [];
+  #rowPrefixes: readonly string[] = [];
+  /** Numbers of the last read that has begun, and of the one that gave `#text`. Responses may arrive out of order. */
+  readonly #reads = { begun: 0, applied: 0 };
+
+  constructor(private readonly options: StatePrefixesOptions) {
+    this.#announcer = new PrefixAnnouncer(options, {
+      text: () => this.#text,
+      refresh: (call) => this.refresh(call),
+    });
+  }
+
+  /** Handlers for requests from other nodes. */
+  get routes(): readonly PeerRoute[] {
+    return this.#announcer.routes;
+  }
+
+  /** The prefixes, sorted, from memory. */
+  all(): readonly string[] {
+    return this.#prefixes;
+  }
+
+  /** The state prefix of a key, from memory; null for an ordinary key, and for an alarm's row. */
+  prefixOf(key: string): string | null {
+    for (const prefix of this.#prefixes) if (key.startsWith(prefix)) return prefix;
+    return null;
+  }
+
+  /** The prefixes whose history is trimmed: those of the states, and those of their alarms' rows. */
+  get rowPrefixes(): readonly string[] {
+    return this.#rowPrefixes;
+  }
+
+  /** Whether the history of this key is trimmed. For a prefix: that of all its keys. */
+  isTrimmed(keyOrPrefix: string): boolean {
+    return this.#rowPrefixes.some((prefix) => keyOrPrefix.startsWith(prefix));
+  }
+
+  /** Whether a read by this prefix may return a key whose history is trimmed. */
+  touches(prefix: string): boolean {
+    return this.#rowPrefixes.some((each) => prefixesOverlap(each, prefix));
+  }
+
+  /** See PrefixAnnouncer.unawareMember. */
+  get unawareMember(): UnawareMember | null {
+    return this.#announcer.unawareMember;
+  }
+
+  /** Calls `callback` after each change of `all()`, until the caller calls the returned function. */
+  observe(callback: (prefixes: readonly string[]) => void): () => void {
+    this.#observers.add(callback);
+    return () => void this.#observers.delete(callback);
+  }
+
+  memberJoined(address: string): void {
+    this.#announcer.memberJoined(address);
+  }
+
+  /** Reads the setting from the store. Throws the store's errors. */
+  async refresh(call: CallOptions = {}): Promise<void> {
+    await this.#read(call);
+  }
+
+  /** Reads the setting unless this node has done so. A node without shards does not at its start. */
+  async load(call: CallOptions = {}): Promise<void> {
+    if (this.#reads.applied === 0) await this.#read(call);
+  }
+
+  /**
+   * Adds all of the prefixes or none, and notifies the members. Resolves to false if all existed. Throws
+   * `invalid_argument` for an invalid or overlapping prefix, `conflict` for one with keys, `too_large`, `not_supported`
+   * without a log table, and the store's errors.
+   */
+  async add(
+    given: string | readonly string[],
+    { trimHistory = false, ...call }: AddPrefixOptions = {},
+  ): Promise<boolean> {
+    const wanted = typeof given === "string" ? [given] : given;
+    const { store } = this.options;
+    if (store === null) {
+      const message = "states need a log table: start the nodes without an empty --log-table";
+      throw new HedgerowError("not_supported", message);
+    }
+    return await this.#change(call, async (stored) => {
+      const added = wanted.filter((prefix) => !stored.includes(prefix));
+      if (added.length === 0) return stored;
+      const problem = statePrefixesProblem([...stored, ...added]);
+      if (problem !== null) throw usageError(problem);
+      await this.#checkOtherClusters(added, call);
+      if (!trimHistory) for (const prefix of added) await checkUnused(store, prefix, call);
+      return [...stored, ...added];
+    });
+  }
+
+  /** Adds the prefixes of this node's options at its start, after a read. Makes no query if all exist. Throws as `add`. */
+  async declare(prefixes: readonly string[]): Promise<void> {
+    if (prefixes.some((prefix) => !this.#prefixes.includes(prefix))) await this.add(prefixes);
+  }
+
+  /** Removes a prefix, and notifies the members. Throws `not_found` if there is none, and the store's errors. */
+  async remove(prefix: string, call: CallOptions = {}): Promise<void> {
+    const isRemoved = await this.#change(call, async (stored) =>
+      stored.filter((each) => each !== prefix),
+    );
+    if (isRemoved) return;
+    const problem = `there is no state prefix ${JSON.stringify(prefix.slice(0, 200))}`;
+    throw new HedgerowError("not_found", `${problem}: see \`hedgerow states list\``);
+  }
+
+  /**
+   * Replaces the prefixes by the result of `edit`, which adds or removes some. Resolves to false if it does neither. The
+   * members are notified even then, since the call may repeat one whose node has crashed before it notified them.
+   */
+  async #change(
+    call: CallOptions,
+    edit: (stored: readonly string[]) => Promise<readonly string[]>,
+  ): Promise<boolean> {
+    const { settings, lockName } = this.options;
+    let isChanged = false;
+    for (let text = await this.#read(call); !isChanged;) {
+      const [from, stored] = [text, parsePrefixSetting(text)];
+      const edited = await edit(stored).catch(async (error: unknown) => {
+        // Another node may have added the prefix meanwhile, and stored states under it.
+        if (!HedgerowError.is(error, "conflict") || (await this.#read(call)) === from) throw error;
+        return null;
+      });
+      if (edited?.length === stored.length) break;
+      if (edited !== null) {
+        const to = formatPrefixSetting(edited);
+        isChanged = (await settings.change(prefixSettingName(lockName), from, to, call)) === to;
+      }
+      text = await this.#read(call);
+    }
+    await this.#announcer.announce();
+    return isChanged;
+  }
+
+  /** The owners of two clusters would run steps of one key at the same time. */
+  async #checkOtherClusters(added: readonly string[], call: CallOptions): Promise<void> {
+    const { otherLocks, settings } = this.options;
+    for (const lock of await otherLocks()) {
+      const theirs = parsePrefixSetting(await settings.read(prefixSettingName(lock), call));
+      const other = theirs.find((each) => added.some((prefix) => prefixesOverlap(prefix, each)));
+      if (other === undefined) continue;
+      const problem = `the cluster ${JSON.stringify(lock)} uses the same tables, and has the state prefix ${JSON.stringify(other)}`;
+      throw usageError(`${problem}: remove it there, or choose another prefix`);
+    }
+  }
+
+  /** Resolves to the stored text. */
+  async #read(call: CallOptions): Promise<string | null> {
+    const { settings, lockName } = this.options;
+    const name = prefixSettingName(lockName);
+    const known = this.#text;
+    const number = ++this.#reads.begun;
+    let text = await settings.read(name, call);
+    // No call deletes the row. So the database was lost or restored, and the running nodes' handlers need their prefixes.
+    if (text === null && known !== null) text = await settings.change(name, null, known, call);
+    if (number > this.#reads.applied) {
+      if (text !== this.#text) this.#apply(text);
+      this.#reads.applied = number;
+    }
+    return text;
+  }
+
+  #apply(text: string | null): void {
+    const prefixes = parsePrefixSetting(text);
+    this.#text = text;
+    this.#prefixes = prefixes;
+    this.#rowPrefixes = prefixes.flatMap((prefix) => [prefix, ALARM_ROWS + prefix]);
+    for (const observer of [...this.#observers]) observer(prefixes);
+    void this.#announcer.compare();
+  }
+}
+
+/** Throws `conflict` if a key has this prefix. A deleted key counts, since it has a history. */
+async function checkUnused(store: LogStore, prefix: string, call: CallOptions): Promise<void> {
+  const [first] = await store.keys({ from: prefix }, 1, call);
+  if (first?.key.startsWith(prefix) !== true) return;
+  const problem = `the prefix ${JSON.stringify(prefix)} has keys, whose older versions a state prefix deletes`;
+  const fix = `choose another, or confirm that with \`hedgerow states add ${prefix} --trim-history\` at a node that runs without this prefix`;
+  throw new HedgerowError("conflict", `${problem}: ${fix}`);
+}

@@ -360,6 +360,9 @@ export interface Cluster extends AsyncDisposable {
    * returned function ends the schedule on this node, as stopping the node would. A second declaration of a name on one
    * node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
    *
+   * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
+   * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
+   *
    * @example
    * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
    * cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);

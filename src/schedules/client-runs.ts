@@ -11,6 +11,7 @@ import { endRun } from "./end-run.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
 import { openRun, type ScheduleState, type StoredRun } from "./schedule-state.ts";
 import {
+  REFUSAL_CHECK_MS,
   SCHEDULE_LEASE_MS,
   type ScheduleParts,
   ScheduleWorker,
@@ -73,7 +74,11 @@ export class ClientRuns {
     return this.#waiting.values().some(({ definition }) => definition.name === name);
   }
 
-  /** Waits for the next attempt, and begins it. Throws the error of the last poll if that failed. */
+  /**
+   * Waits for the next attempt, and begins it. Throws the error of the last poll if that failed. While the expression is
+   * refused, a call that waits throws `not_supported` soon, which clients log and repeat. Their first call does not
+   * wait, and succeeds: its error would end the program.
+   */
   async acquire(request: RunRequest, { signal }: CallOptions): Promise<RunResponse> {
     checkName(request.worker, "worker");
     if (this.#waiting.size >= MAX_WAITING) {
@@ -84,7 +89,8 @@ export class ClientRuns {
     if (!request.isDeclared) worker.declare();
     const ended = anySignal(signal ?? this.stopping, this.stopping);
     this.#waiting.add(request);
-    const started = await worker.next(request.worker, ended.signal, request.waitMs).finally(() => {
+    const waitMs = Math.min(request.waitMs, worker.mayBeRefused ? REFUSAL_CHECK_MS : Infinity);
+    const started = await worker.next(request.worker, ended.signal, waitMs).finally(() => {
       this.#waiting.delete(request);
       ended.leave();
     });
@@ -92,6 +98,7 @@ export class ClientRuns {
     if (started === null) {
       this.stopping.throwIfAborted();
       if (worker.failure !== null) throw worker.failure;
+      if (worker.refusal !== null && waitMs > 0 && !signal?.aborted) throw worker.refusal;
       return { ...known, leased: null };
     }
     worker.wake(); // another node may record the end

@@ -1,3 +1,5 @@
+import { LAST_DAY } from "../api/checks/cron-expression.ts";
+import { intervalMsOf } from "../api/checks/interval-expression.ts";
 import { HedgerowError, messageOf, usageError } from "../errors.ts";
 
 const MINUTE_MS = 60_000;
@@ -6,11 +8,13 @@ const MAX_JUMP_MS = 120 * MINUTE_MS;
 /** Stands for a zone of the process that has no IANA name, such as a bare offset. */
 const UNNAMED_ZONE = "local";
 
-/** The times of a cron expression in a time zone. All times are milliseconds since the epoch. */
+/** The times of a cron expression in a time zone, or of an interval. All times are milliseconds since the epoch. */
 export class CronTimetable {
   private constructor(
     readonly cron: string,
     readonly timeZone: string,
+    /** The length of `@every`, whose times are its multiples and whose zone is UTC; else null. */
+    readonly intervalMs: number | null,
   ) {}
 
   /**
@@ -22,13 +26,17 @@ export class CronTimetable {
       const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
-    const timetable = new CronTimetable(cron.trim().split(/\s+/).join(" "), timeZone);
+    const text = cron.trim().split(/\s+/).join(" ");
+    const intervalMs = intervalMsOf(text);
+    const timetable = new CronTimetable(text, intervalMs === null ? timeZone : "UTC", intervalMs);
     timetable.next(0);
     return timetable;
   }
 
   /** The first time after `after`. A time that the clocks skip is late by the length of their jump. */
   next(after: number): number {
+    const { intervalMs } = this;
+    if (intervalMs !== null) return (Math.floor(after / intervalMs) + 1) * intervalMs;
     const next = this.#match(after, this.timeZone);
     // Bun finds only the first of the skipped times, and only from before the jump.
     return Math.min(next, this.#nextAtJump(after, after), this.#nextAtJump(next, after));
@@ -38,7 +46,7 @@ export class CronTimetable {
   last(count: number, after: number, until: number): number[] {
     if (this.next(after) > until) return [];
     // Searches back in growing steps, so a schedule of every minute costs little after a month of downtime.
-    for (let backMs = count * MINUTE_MS; ; backMs *= 2) {
+    for (let backMs = count * (this.intervalMs ?? MINUTE_MS); ; backMs *= 2) {
       const from = Math.max(after, until - backMs);
       const times: number[] = [];
       for (let next = this.next(from); next <= until; next = this.next(next)) times.push(next);
@@ -55,8 +63,9 @@ export class CronTimetable {
     return this.cron === other.cron && this.hasZoneOf(other);
   }
 
-  /** Aliases such as `UTC` and `Etc/UTC` are one zone. */
+  /** Aliases such as `UTC` and `Etc/UTC` are one zone. An interval is the same in every zone. */
   hasZoneOf(other: CronTimetable): boolean {
+    if (this.intervalMs !== null || other.intervalMs !== null) return true;
     const [own, theirs] = [this.timeZone, other.timeZone];
     if (own === theirs || own === UNNAMED_ZONE || theirs === UNNAMED_ZONE) return own === theirs;
     return new Temporal.ZonedDateTime(0n, own).equals(new Temporal.ZonedDateTime(0n, theirs));
@@ -67,17 +76,52 @@ export class CronTimetable {
   }
 
   #match(after: number, timeZone: string): number {
-    const { cron } = this;
-    let next: Date | null;
+    const fields = this.cron.split(" ");
+    const next = fields[2]?.split(",").includes(LAST_DAY)
+      ? Math.min(
+          this.#matchLastDay(fields, after, timeZone),
+          this.#matchOtherDays(fields, after, timeZone),
+        )
+      : this.#matchByBun(this.cron, after, timeZone);
+    if (next < Infinity) return next;
+    throw usageError(
+      `schedule: ${JSON.stringify(this.cron)} never occurs: give a date that exists`,
+    );
+  }
+
+  /** Asks Bun for each month with the number of its last day. */
+  #matchLastDay(fields: readonly string[], after: number, timeZone: string): number {
+    const zone = zoneId(timeZone);
+    const first = zoned(zone, after).with({ day: 1 }).startOfDay();
+    for (let months = 0; months <= 12; months++) {
+      const month = first.add({ months });
+      const cron = fields.with(2, String(month.daysInMonth)).toSpliced(4, 1, "*").join(" ");
+      const next = this.#matchByBun(cron, Math.max(after, month.epochMilliseconds), timeZone);
+      // A jump of the clocks may move the time past midnight. A match of a later month is weeks away.
+      if (next < month.add({ months: 1, days: 1 }).epochMilliseconds) return next;
+    }
+    return Infinity;
+  }
+
+  /** Matches the days beside `L`, and the weekdays. As with a number in its place, either field is enough. */
+  #matchOtherDays(fields: readonly string[], after: number, timeZone: string): number {
+    const [, , days = "", , weekdays] = fields;
+    const others = days.split(",").filter((day) => day !== LAST_DAY);
+    if (others.length === 0 && weekdays === "*") return Infinity;
+    // A star that is left alone must not become a wildcard.
+    const otherDays = others.map((day) => (day === "*" ? "1-31" : day)).join(",") || "*";
+    return this.#matchByBun(fields.with(2, otherDays).join(" "), after, timeZone);
+  }
+
+  /** Returns Infinity if `cron` never occurs. */
+  #matchByBun(cron: string, after: number, timeZone: string): number {
     try {
-      next = Bun.cron.parse(cron, after, zoneOption(timeZone));
+      return Bun.cron.parse(cron, after, zoneOption(timeZone))?.getTime() ?? Infinity;
     } catch (cause) {
-      const problem = `schedule: ${JSON.stringify(cron)} is not a cron expression`;
+      const problem = `schedule: ${JSON.stringify(this.cron)} is not a cron expression`;
       const fix = `give five fields, as in "30 2 * * *" (${messageOf(cause)})`;
       throw new HedgerowError("invalid_argument", `${problem}: ${fix}`, { cause });
     }
-    if (next !== null) return next.getTime();
-    throw usageError(`schedule: ${JSON.stringify(cron)} never occurs: give a date that exists`);
   }
 
   /**
@@ -86,7 +130,7 @@ export class CronTimetable {
    */
   #nextAtJump(moment: number, after: number): number {
     if (this.timeZone === "UTC") return Infinity;
-    const zone = this.timeZone === UNNAMED_ZONE ? Temporal.Now.timeZoneId() : this.timeZone;
+    const zone = zoneId(this.timeZone);
     const offset = offsetMs(zone, moment);
     const previous = offsetMs(zone, moment - MAX_JUMP_MS);
     if (previous >= offset) return Infinity;
@@ -110,6 +154,10 @@ export function isZone(timeZone: string): boolean {
   } catch {
     return false; // the expression is valid, so the zone is not
   }
+}
+
+function zoneId(timeZone: string): string {
+  return timeZone === UNNAMED_ZONE ? Temporal.Now.timeZoneId() : timeZone;
 }
 
 function zoned(zone: string, time: number): Temporal.ZonedDateTime {

@@ -1,10 +1,17 @@
+import { isExtendedCron } from "../api/checks/cron-expression.ts";
 import { leaseTiming } from "../lease/timing.ts";
 import type { LockRow } from "../store/ports.ts";
 import { isPaused } from "./schedule-pause.ts";
-import { LAST_TIME, type Progress, type ScheduleState } from "./schedule-state.ts";
+import { LAST_TIME, type Progress, type ScheduleState, type StateRow } from "./schedule-state.ts";
 
 // Nodes of older releases keep no history. They hold a schedule's lock all the time, and store only its progress, in the
 // key `schedule/NAME`. Current nodes keep a copy of the progress there, and adopt the copy if it is ahead.
+
+/**
+ * What releases before 0.6.0 read in place of `@every` or `L`. The expression is as rare as one can be, and has a
+ * spelling of its own. The declarer is no member, so their workers declare their own expressions at once.
+ */
+const MASK = { cron: "00 00 29 02 *", declaredBy: "0.6.0" };
 
 /** The value of the key with the copy. "foreign": a user's value. null: the key does not exist. */
 export type ProgressCopy = Progress | "damaged" | "foreign" | null;
@@ -23,6 +30,22 @@ export function isCopyAhead(copy: Progress, own: Progress): boolean {
 export function ignoresPauses(release: string | undefined): boolean {
   // No range contains a pre-release such as 0.6.0-rc.1, so the range must describe the older releases.
   return Bun.semver.satisfies(release ?? "0.1.0", "<0.5.0");
+}
+
+/** Whether a member of this release cannot read `@every` and `L`. */
+export function lacksExtendedCron(release: string | undefined): boolean {
+  return Bun.semver.satisfies(release ?? "0.1.0", "<0.6.0");
+}
+
+/** Older releases replace a state whose expression they cannot parse, and lose its runs and its pause. */
+export function maskExpression(state: ScheduleState): StateRow {
+  const { cron, declaredBy } = state;
+  return isExtendedCron(cron) ? { ...state, ...MASK, masked: { cron, declaredBy } } : state;
+}
+
+/** Reverses `maskExpression`, unless an older release has declared another expression. */
+export function unmaskExpression({ masked, ...state }: StateRow): ScheduleState {
+  return state.cron === MASK.cron ? { ...state, ...masked } : state;
 }
 
 /**

@@ -172,12 +172,18 @@ export class ScheduleAdmin {
     return (await this.#legacyHolder(name, call)) !== null;
   }
 
-  /** Waits for the first state of a schedule that this node has just declared. Throws `not_found` for others without one. */
+  /**
+   * Waits for the first state of a schedule that this node has just declared. Throws `not_supported` while its expression
+   * is refused, and `not_found` for other schedules without a state.
+   */
   async #awaitState(name: string, { signal }: Operation): Promise<void> {
-    const { runtime, rows, declaredTimetable } = this.options;
+    const { runtime, rows, peers, declaredTimetable } = this.options;
     let waitMs = POLL_MS.first;
     while ((await rows.state(name, { signal })) === null) {
-      if (declaredTimetable(name) === undefined) throw unknownScheduleError(name);
+      const timetable = declaredTimetable(name);
+      if (timetable === undefined) throw unknownScheduleError(name);
+      const refusal = peers.refusalOf(timetable.cron);
+      if (refusal !== null) throw refusal;
       await sleep(runtime.clock, waitMs, signal);
       waitMs = Math.min(2 * waitMs, POLL_MS.longest);
     }
@@ -304,17 +310,18 @@ export class ScheduleAdmin {
   }
 
   #describe(name: string, state: ScheduleState | null, legacyHolder: string | null): ScheduleInfo {
-    const { runtime, declaredTimetable } = this.options;
+    const { runtime, peers, declaredTimetable } = this.options;
     const timetable =
       state === null ? declaredTimetable(name) : CronTimetable.parse(state.cron, state.timeZone);
     const next =
       timetable && (state ? nextTime(state, timetable) : timetable.next(wallMs(runtime.clock)));
+    const isRefused = state === null && peers.refusalOf(timetable?.cron ?? "") !== null;
     const pausedAt = state !== null && isPaused(state) ? dateOf(state.pause?.from) : null;
     return {
       name,
       cron: timetable?.cron ?? "",
       timeZone: timetable?.timeZone ?? "",
-      next: legacyHolder === null && pausedAt === null ? dateOf(next) : null,
+      next: legacyHolder === null && pausedAt === null && !isRefused ? dateOf(next) : null,
       pausedAt: legacyHolder === null ? pausedAt : null,
       lastSuccess: dateOf(state?.lastSuccess),
       runs: state?.runs.slice(0, RECENT_RUNS).map(runInfo) ?? [],

@@ -22,6 +22,7 @@ export function defineSchedule(
   const { text, warnings } = parseCron(cron);
   const named = options.timeZone ?? processZone(runtimeZone(), isZone);
   const timetable = CronTimetable.parse(text, named ?? runtimeZone());
+  if (timetable.intervalMs !== null) return { ...rules, timetable, warnings };
   const { timeZone } = timetable;
   const aboutZone = named === null ? unnamedZoneWarning(timeZone) : outdatedZoneWarning(timeZone);
   return {

@@ -1,9 +1,10 @@
+import { isExtendedCron } from "../api/checks/cron-expression.ts";
 import { PendingNotices } from "../concurrency/pending-notices.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type { Logger } from "../observe/logger.ts";
 import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
-import { ignoresPauses } from "./older-releases.ts";
+import { ignoresPauses, lacksExtendedCron } from "./older-releases.ts";
 
 const { wakeSchedule } = ClaimService.method;
 
@@ -46,6 +47,16 @@ export class SchedulePeers {
   membersIgnoringPauses(): Address[] {
     const { members, releaseOf } = this.options;
     return [...new Set(members())].filter((member) => ignoresPauses(releaseOf(member)));
+  }
+
+  /** `not_supported` while a member cannot read this expression; else null. */
+  refusalOf(cron: string): HedgerowError | null {
+    if (!isExtendedCron(cron)) return null;
+    const { members, releaseOf } = this.options;
+    const older = [...new Set(members())].filter((member) => lacksExtendedCron(releaseOf(member)));
+    if (older.length === 0) return null;
+    const problem = `${JSON.stringify(cron)} does not apply while members have a release before 0.6.0`;
+    return new HedgerowError("not_supported", `${problem}: update or stop ${older.join(", ")}`);
   }
 
   /** This node's rank among the members for a schedule, from 0. Each node is first for its share of the schedules. */

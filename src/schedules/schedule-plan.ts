@@ -1,3 +1,4 @@
+import type { HedgerowError } from "../errors.ts";
 import type { LogFields } from "../observe/logger.ts";
 import { isCopyAhead, isCopyOutdated } from "./older-releases.ts";
 import { withdrawRun } from "./end-run.ts";
@@ -51,6 +52,8 @@ export interface Contender {
   /** Tokens of attempts that the process may have recorded, but did not start. */
   readonly unstartedTokens: Pick<ReadonlySet<string>, "has">;
   readonly isMember: (address: string) => boolean;
+  /** Why its expression must not be stored now; null: it may. */
+  readonly refusal: HedgerowError | null;
 }
 
 /** A line for the log, once the plan is written. */
@@ -69,9 +72,13 @@ export class SchedulePlan {
   run: StoredRun | null = null;
   /** Whether the contender replaces the stored expression or zone. */
   isRedeclared = false;
+  /** The contender's refusal, if that keeps its expression from being stored. */
+  refusal: HedgerowError | null = null;
   /** New entries of the history that have an outcome, oldest first. */
   readonly recorded: StoredRun[] = [];
   readonly notices: ScheduleNotice[] = [];
+  /** Whether no expression applies: none is stored, and the contender's is refused. */
+  readonly #isVoid: boolean;
 
   /** `token` is the lock's. */
   constructor(
@@ -80,8 +87,14 @@ export class SchedulePlan {
     private readonly now: number,
     private readonly token = "",
   ) {
-    this.state = this.#storedState() ?? this.#firstState();
+    const state = this.#storedState();
+    this.state = state ?? this.#firstState();
     this.timetable = CronTimetable.parse(this.state.cron, this.state.timeZone);
+    this.#isVoid = state === null && contender.refusal !== null;
+    if (this.#isVoid) {
+      this.refusal = contender.refusal;
+      return;
+    }
     this.#repairTimes();
     const isOvertaken = this.#adoptProgress();
     this.#closeOpenRun(isOvertaken);
@@ -94,6 +107,7 @@ export class SchedulePlan {
 
   /** Whether the rows must be written. */
   get isChanged(): boolean {
+    if (this.#isVoid) return false;
     const { state, progress } = this.stored;
     return !Bun.deepEquals(this.state, state) || isCopyOutdated(progress, this.state);
   }
@@ -105,6 +119,7 @@ export class SchedulePlan {
 
   /** Time at which the contender must read the rows again. */
   get pollAt(): number {
+    if (this.#isVoid) return this.now + MINUTE_MS;
     const next = nextTime(this.state, this.timetable);
     return this.isOverruled ? Math.min(next, this.now + MINUTE_MS) : next;
   }
@@ -226,9 +241,12 @@ export class SchedulePlan {
     const { definition, address, isNew, isMember } = this.contender;
     const { declaredBy } = this.state;
     if (!isNew && (declaredBy === "" || isMember(declaredBy))) return;
+    this.refusal = this.contender.refusal;
+    if (this.refusal !== null) return;
     const { timetable } = definition;
-    // A process that slept until its own time has not missed that time.
-    const changedAt = isNew ? this.#declaredAt : this.now - MISSED_AFTER_MS;
+    // A process that slept until its own time has not missed that time. Earlier times of its interval never applied.
+    const sleptMs = Math.min(MISSED_AFTER_MS, timetable.intervalMs ?? Infinity);
+    const changedAt = isNew ? this.#declaredAt : this.now - sleptMs;
     const since = Math.max(
       changedAt,
       Math.min(this.state.since, this.now),

@@ -3,7 +3,14 @@ import type { KeyPage, PutOptions } from "../api/keys.ts";
 import type { Log } from "../keys/log.ts";
 import { SCHEDULE_ROWS } from "../keys/read/prefix-rules.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { isCopyOutdated, markPause, type ProgressCopy, unmarkPause } from "./older-releases.ts";
+import {
+  isCopyOutdated,
+  markPause,
+  maskExpression,
+  type ProgressCopy,
+  unmarkPause,
+  unmaskExpression,
+} from "./older-releases.ts";
 import {
   parsePauseChange,
   parseProgress,
@@ -98,7 +105,7 @@ export class ScheduleRows {
   }
 
   async writeState(name: string, state: ScheduleState, write: FencedWrite): Promise<void> {
-    await this.#put(`${STATE_PREFIX}${name}`, markPause(state), write);
+    await this.#put(`${STATE_PREFIX}${name}`, maskExpression(markPause(state)), write);
   }
 
   /** Writes the state, then the copy of its progress if `stored` is outdated. A crash between the two leaves the state ahead. */
@@ -149,7 +156,7 @@ export class ScheduleRows {
     const [entry] = await this.log.reader.get(`${STATE_PREFIX}${name}`, call);
     if (entry === undefined) return null;
     const stored = parseState(entry.value);
-    return stored === null ? "damaged" : unmarkPause(stored);
+    return stored === null ? "damaged" : unmarkPause(unmaskExpression(stored));
   }
 
   async #readCopy(

@@ -84,6 +84,11 @@ export interface ScheduleState {
   readonly runs: readonly StoredRun[];
 }
 
+/** A state as its row has it. See `maskExpression`. */
+export interface StateRow extends ScheduleState {
+  readonly masked?: Pick<ScheduleState, "cron" | "declaredBy"> | undefined;
+}
+
 /** The attempt that has begun and not ended. Its process may have crashed. */
 export function openRun({ runs: [newest] }: ScheduleState): StoredRun | undefined {
   return newest?.outcome === undefined ? newest : undefined;
@@ -106,7 +111,7 @@ export function isRetryCanceled({ progress, pause }: ScheduleState): boolean {
 /** Times up to the returned one are not due any more. */
 export function settledUntil({ progress, since }: ScheduleState, timetable: CronTimetable): number {
   const { time } = progress;
-  if (since >= time) return since;
+  if (since >= time || timetable.intervalMs !== null) return Math.max(since, time);
   // A node with other rules for the zone has run the same time of day an hour early.
   const isEarly = timetable.isForeign(time) && !timetable.isForeign(time + ZONE_SHIFT_MS);
   return isEarly ? time + ZONE_SHIFT_MS : time;
@@ -186,7 +191,8 @@ const RUN: Checks<StoredRun> = {
 const PAUSE: Checks<Pause> = { from: isTime, until: optional(isTime), keepsRun: optional(isTrue) };
 const isPause: Check = (value) => matches(value, PAUSE);
 const PAUSE_CHANGE: Checks<PauseChange> = { pause: isPause, token: isText, time: isTime };
-const STATE: Checks<ScheduleState> = {
+const MASKED: Checks<StateRow["masked"] & object> = { cron: isText, declaredBy: isText };
+const STATE: Checks<StateRow> = {
   cron: isText,
   timeZone: isText,
   since: isTime,
@@ -203,6 +209,7 @@ const STATE: Checks<ScheduleState> = {
   pause: optional(isPause),
   pauseToken: optional(isText),
   runs: isRuns,
+  masked: optional((value) => matches(value, MASKED)),
 };
 
 /** "damaged": the text has the fields and types of a progress, with impossible values. "foreign": a user's value. */
@@ -214,11 +221,12 @@ export function parseProgress(text: string): Progress | "damaged" | "foreign" {
 }
 
 /** Returns null for a damaged state. */
-export function parseState(text: string): ScheduleState | null {
+export function parseState(text: string): StateRow | null {
   const state = parseJson(text);
   if (!matches(state, STATE)) return null;
   try {
     CronTimetable.parse(state.cron, state.timeZone);
+    if (state.masked !== undefined) CronTimetable.parse(state.masked.cron, state.timeZone);
     return state;
   } catch {
     return null; // the caller reports the damage

@@ -27,7 +27,12 @@ const BACKOFF_MS = { first: 250, longest: 2_000, longestIdle: 30_000 };
 const RANK_DELAY_MS = { each: 40, longest: 120 };
 /** Maximum remembered tokens of attempts that may be recorded as running, but whose job was never called. */
 const MAX_UNSTARTED = 100;
+/** Milliseconds between checks of the members while the expression is refused. A check makes no call. */
+export const REFUSAL_CHECK_MS = 1_000;
+/** Milliseconds between warnings of a refusal. It may last for days, and an operator reads the end of the log. */
+const REFUSAL_WARNING_MS = 60_000;
 
+const REFUSED = "a schedule waits for the update of older members";
 const FOREIGN_KEY =
   "the key of a schedule has another value, so nodes of older releases cannot run the job: rename the key or the schedule";
 
@@ -95,6 +100,10 @@ export class ScheduleWorker {
   #failedPolls = 0;
   /** Whether the schedule's key had a user's value at the last read. */
   #isKeyForeign = false;
+  /** Earliest time of the next warning of a refusal, by the monotonic clock. */
+  #warnAt = -Infinity;
+  /** Why this worker's expression has not replaced the stored one; null unless it is refused. */
+  refusal: HedgerowError | null = null;
   /** The stored expression and zone while they differ from this worker's; else null. */
   overruledBy: string | null = null;
   /** Error of the last poll; null if it succeeded. */
@@ -114,8 +123,14 @@ export class ScheduleWorker {
     return !this.#isNew;
   }
 
+  /** Whether the expression is refused, or the next poll may find that it is. */
+  get mayBeRefused(): boolean {
+    return this.refusal !== null || (this.#isNew && this.#currentRefusal() !== null);
+  }
+
   /** Makes this worker's expression and zone replace the stored ones, as at the start of a process. */
   declare(): void {
+    if (this.#isNew && this.refusal !== null) return; // a refused client declares with each call
     if (!this.#isNew) this.#declaredAt = this.#now();
     this.#isNew = true;
     this.wake();
@@ -138,6 +153,7 @@ export class ScheduleWorker {
     const { clock } = this.parts.runtime;
     const until = clock.now() + waitMs;
     while (!signal.aborted) {
+      if (this.refusal !== null && this.#currentRefusal() === null) this.#endRefusal();
       const hasJumped = Math.abs(this.#now() - clock.now() - this.#clockOffset) > CHECK_EVERY_MS;
       if (hasJumped || this.#now() >= this.#pollAt) {
         const started = await this.#pollOrPause(name, signal);
@@ -145,9 +161,21 @@ export class ScheduleWorker {
       }
       const leftMs = until - clock.now();
       if (leftMs <= 0) break;
-      await this.#sleep(Math.min(this.#pollAt - this.#now(), CHECK_EVERY_MS, leftMs), signal);
+      const checkMs = this.refusal === null ? CHECK_EVERY_MS : REFUSAL_CHECK_MS;
+      await this.#sleep(Math.min(this.#pollAt - this.#now(), checkMs, leftMs), signal);
     }
     return null;
+  }
+
+  #currentRefusal(): HedgerowError | null {
+    return this.parts.peers.refusalOf(this.definition.timetable.cron);
+  }
+
+  /** The expression applies from now on, so the times of the wait are not missed. */
+  #endRefusal(): void {
+    this.refusal = null;
+    this.#declaredAt = this.#now();
+    this.wake();
   }
 
   async #pollOrPause(name: string, signal: AbortSignal): Promise<StartedRun | null> {
@@ -199,6 +227,8 @@ export class ScheduleWorker {
       declaredAt: this.#declaredAt,
       isNew: this.#isNew,
       unstartedTokens: this.#unstartedTokens,
+      // A refusal lasts until `#endRefusal`.
+      refusal: this.#currentRefusal() ?? this.refusal,
     };
     const isMember = (member: string) => peers.isMember(member);
     const contender: Contender = { ...own, definition, name, address, isMember };
@@ -240,17 +270,26 @@ export class ScheduleWorker {
   #schedulePoll(plan: SchedulePlan): null {
     const { runtime, monitor, peers } = this.parts;
     const { name } = this.definition;
-    this.#isNew = false;
+    this.refusal = plan.refusal;
+    this.#isNew &&= plan.refusal !== null;
     this.#unstartedTokens.clear();
     this.#failedPolls = 0;
     const rank = peers.rankOf(name);
     const delayMs = Math.min(rank * RANK_DELAY_MS.each, RANK_DELAY_MS.longest);
     // The random part gives each node its own order of many due schedules.
     this.#pollAt = plan.pollAt + delayMs * (1 - runtime.random.next() / 4);
-    this.#expectsRun = rank === 0 && !plan.isOverruled;
+    this.#expectsRun = rank === 0 && !plan.isOverruled && plan.refusal === null;
     monitor.onState(name, plan.state);
     this.#reportConflicts(plan);
+    this.#reportRefusal();
     return null;
+  }
+
+  #reportRefusal(): void {
+    const { runtime, monitor } = this.parts;
+    if (this.refusal === null || runtime.clock.now() < this.#warnAt) return;
+    this.#warnAt = runtime.clock.now() + REFUSAL_WARNING_MS;
+    monitor.log(this.definition.name, ["warn", REFUSED, { error: this.refusal.message }]);
   }
 
   /** Logs once that another expression applies, and that the schedule's key has a user's value. */
@@ -260,7 +299,7 @@ export class ScheduleWorker {
     const isKeyForeign = plan.stored.progress === "foreign";
     if (isKeyForeign && !this.#isKeyForeign) monitor.log(name, ["warn", FOREIGN_KEY, {}]);
     this.#isKeyForeign = isKeyForeign;
-    const overruledBy = plan.isOverruled ? String(plan.timetable) : null;
+    const overruledBy = plan.isOverruled && plan.refusal === null ? String(plan.timetable) : null;
     if (overruledBy !== null && overruledBy !== this.overruledBy) {
       // Expressions differ during each deployment that changes one. Zones differ by mistake.
       const level = timetable.hasZoneOf(plan.timetable) ? "info" : "warn";

@@ -1,5 +1,6 @@
 import { expect } from "bun:test";
-import { parseCron } from "../../src/api/checks/cron-expression.ts";
+import { isExtendedCron, parseCron } from "../../src/api/checks/cron-expression.ts";
+import { CronTimetable } from "../../src/schedules/cron-timetable.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { mutateText } from "./kit/texts.ts";
@@ -10,6 +11,8 @@ const VALID = [
   "0 9 * JAN-jun MON-fri",
   "0 9 ? january/3 FRI-SUN",
   "@daily",
+  "0 9 15,L * *",
+  "@every 1h30m",
 ];
 
 /** Older releases accept what Bun accepts. */
@@ -31,11 +34,13 @@ function storedForm(cron: string): string | null {
   }
 }
 
-test("each expression of older releases is accepted, and older releases read each stored form", async () => {
+test("each expression of older releases is accepted, and older releases read each stored form without @every or L", async () => {
   const areAccepted = await rounds(3_000, (prng) => {
     const cron = mutateText(prng, prng.pick(VALID));
     const stored = storedForm(cron);
-    expect(isReadByBun(stored ?? cron), cron).toBe(stored !== null);
+    const isExtended = stored !== null && isExtendedCron(stored);
+    expect(isReadByBun(stored ?? cron), cron).toBe(stored !== null && !isExtended);
+    if (isExtended) expect(CronTimetable.parse(stored, "UTC").next(0), cron).toBeGreaterThan(0);
     return stored !== null;
   });
   expect(areAccepted.filter(Boolean).length / areAccepted.length).toBeWithin(0.05, 0.95);

@@ -112,6 +112,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "store/sqlite/lock-holder.ts": SYSTEM,
   "store/sqlite/mount.ts": "rows-node.test.ts",
   "api/checks/cron-expression.ts": "client-cron.test.ts",
+  "api/checks/interval-expression.ts": "client-cron.test.ts",
   "schedules/": "rows-schedules.test.ts",
 };
 

@@ -1,8 +1,9 @@
 import { type HedgerowError, usageError } from "../../errors.ts";
+import { intervalMsOf, intervalText } from "./interval-expression.ts";
 
 /** A cron expression as a program has declared it. */
 export interface CronExpression {
-  /** The form to store. `Bun.cron.parse`, and so every release, reads this form with the intended times. */
+  /** The form to store. Unless it `isExtendedCron`, `Bun.cron.parse` reads this form with the intended times. */
   readonly text: string;
   /** One line for each part that probably means other times than its author expects. */
   readonly warnings: readonly string[];
@@ -21,29 +22,31 @@ interface Field {
 const MONTHS =
   "january february march april may june july august september october november december";
 const WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
+const DAY: Field = { name: "day", min: 1, max: 31, size: 31 };
 const WEEKDAY: Field = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
 const FIELDS: readonly Field[] = [
   { name: "minute", min: 0, max: 59, size: 60 },
   { name: "hour", min: 0, max: 23, size: 24 },
-  { name: "day", min: 1, max: 31, size: 31 },
+  DAY,
   { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") },
   WEEKDAY,
 ];
 
+/** The item of the day field for the last day of a month. */
+export const LAST_DAY = "L";
 /** Maximum step of `Bun.cron.parse`. */
 const MAX_STEP = 127;
 const NICKNAME = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
 
-const SKIP_TIMES = "give a shorter interval, and let the job skip times";
+const LONG_STEP_FIX = 'give an interval, as in "@every 90m"';
 /** Syntax of other schedulers: its pattern, its name, and a way around. */
 const UNSUPPORTED: readonly (readonly [RegExp, string, string])[] = [
-  [/^@every\b/i, "@every", `give five fields, as in "*/30 * * * *", and let the job skip times`],
   [/^@reboot$/i, "@reboot", "call the job at the program's start, or in whileLocked"],
   [/^(CRON_)?TZ=/, "a zone in the expression", "give the zone as the schedule's option"],
   [
     /^(\S+ ){5,6}\S+$/,
     "a field for seconds or years",
-    'give five fields, as in "30 2 * * *", or loop in whileLocked for work every few seconds',
+    'give five fields, as in "30 2 * * *", or an interval, as in "@every 30s"',
   ],
   [
     /^(\S+ ){2}(\S+,)?(\d+|L)W\b/i,
@@ -51,9 +54,9 @@ const UNSUPPORTED: readonly (readonly [RegExp, string, string])[] = [
     "give the possible days, and let the job check the weekday",
   ],
   [
-    /^(\S+ ){2}(\S+,)?L\b/i,
-    "L, the last day of the month,",
-    "give the days 28-31, and let the job return unless tomorrow is the 1st",
+    /^(\S+ ){2}\S*(\bL[-/]|-L\b)/i,
+    "L with an offset, a range or a step",
+    "give L alone or in a list, or give the possible days and let the job check the date",
   ],
   [
     /^(\S+ ){4}(\S+,)?(\d|[a-z]{3})?(L\b|#)/i,
@@ -65,7 +68,16 @@ const UNSUPPORTED: readonly (readonly [RegExp, string, string])[] = [
 
 /** Throws `invalid_argument`. An expression that never occurs passes. */
 export function parseCron(given: string): CronExpression {
-  return new CronParser(given.trim().split(/\s+/).join(" ")).parse();
+  const cron = given.trim().split(/\s+/).join(" ");
+  const intervalMs = intervalMsOf(cron);
+  if (intervalMs !== null) return { text: intervalText(intervalMs), warnings: [] };
+  return new CronParser(cron).parse();
+}
+
+/** Whether a stored form has `@every` or `L`. Neither `Bun.cron.parse` nor a release before 0.6.0 reads these. */
+export function isExtendedCron(text: string): boolean {
+  const [first, , days = ""] = text.split(" ");
+  return first === "@every" || days.split(",").includes(LAST_DAY);
 }
 
 class CronParser {
@@ -90,6 +102,7 @@ class CronParser {
 
   /** Checks one item of a field's list, and returns its stored form. */
   #item(field: Field, item: string): string {
+    if (field === DAY && item.toUpperCase() === LAST_DAY) return LAST_DAY;
     if (/^-0+$/.test(item) && field.min === 0) return item; // Bun reads a negative zero
     const [, from, to, stepText] = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/.exec(item) ?? [];
     if (from === undefined) throw this.#valueError(field, item);
@@ -124,8 +137,8 @@ class CronParser {
     if (!(step >= 1)) throw this.#error(`give a step of 1 or more, not ${JSON.stringify(text)}`);
     if (step <= size) return step;
     const problem = `a step cannot span more than ${size} ${name}s`;
-    if (step > MAX_STEP) throw this.#error(`${problem}, so ${SKIP_TIMES}`);
-    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${SKIP_TIMES}`);
+    if (step > MAX_STEP) throw this.#error(`${problem}, so ${LONG_STEP_FIX}`);
+    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${LONG_STEP_FIX}`);
     return step;
   }
 

@@ -1,4 +1,5 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { isExtendedCron } from "../../api/checks/cron-expression.ts";
 import type { ScheduleRules } from "../../api/checks/schedules.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -16,6 +17,9 @@ const POLL_TIMEOUT_MS = 25_000;
 const CALL_TIMEOUT_MS = 10_000;
 /** Pause after a failed poll, in milliseconds. The call itself has retried with back-off. */
 const RETRY_MS = 1_000;
+/** How nodes of 0.5.0 and 0.2.0 refuse `@every` and `L`. */
+const UNKNOWN_FORM =
+  /(@every|the last day of the month,) is not supported|is not a cron expression/;
 
 const NOT_CALLED: RunResult = {
   outcome: "interrupted",
@@ -70,7 +74,13 @@ export class ScheduleLoop {
 
   /** Declares the schedule without a wait. Call `run` next, since an attempt may have started. Throws the call's error. */
   async declare(): Promise<void> {
-    await this.#poll({ wait: {} }, CALL_TIMEOUT_MS);
+    try {
+      await this.#poll({ wait: {} }, CALL_TIMEOUT_MS);
+    } catch (error) {
+      const olderNode = this.#olderNodeError(error);
+      if (olderNode === null) throw error;
+      this.options.onRetry(olderNode);
+    }
   }
 
   /** Runs attempts until the signal aborts. Outlasts all failures. */
@@ -85,10 +95,18 @@ export class ScheduleLoop {
         await this.#poll({}, POLL_TIMEOUT_MS);
       } catch (error) {
         if (signal.aborted) return;
-        onRetry(HedgerowError.from(error));
+        onRetry(this.#olderNodeError(error) ?? HedgerowError.from(error));
         await sleep(clock, RETRY_MS, signal).catch(() => {}); // the loop checks the signal
       }
     }
+  }
+
+  /** `not_supported` if a node has refused a valid expression that its release lacks; else null. An update ends that. */
+  #olderNodeError(cause: unknown): HedgerowError | null {
+    if (!HedgerowError.is(cause, "invalid_argument")) return null;
+    if (!isExtendedCron(this.options.cron) || !UNKNOWN_FORM.test(cause.message)) return null;
+    const message = "@every and L need nodes of release 0.6.0: update the nodes";
+    return new HedgerowError("not_supported", message, { cause });
   }
 
   async #poll(waiting: { wait?: object }, timeoutMs: number): Promise<void> {

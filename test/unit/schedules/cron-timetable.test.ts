@@ -73,15 +73,42 @@ test.each([
 });
 
 test.each([
-  ["0 0 L * *", /L, the last day of the month, is not supported: give the days 28-31/],
+  ["0 0 L-1 * *", /L with an offset, a range or a step is not supported: give L alone/],
+  ["0 0 25-L * *", /L with an offset, a range or a step is not supported/],
+  ["0 0 LW * *", /W, the nearest working day, is not supported: give/],
+  ["0 0 * * 5L", /weekday of the month .* is not supported: give the weekday alone/],
+  ["0 24 L * *", /give 0 to 23 as the hour/],
   ["0 0 15W * *", /W, the nearest working day, is not supported: give/],
   ["0 0 * * 5#2", /weekday of the month .* is not supported: give the weekday alone/],
-  ["@every 90m", /@every is not supported: give five fields/],
+  ["@every", /is not an interval: give a duration in h, m and s/],
+  ["@every 30", /is not an interval: give a duration in h, m and s/],
+  ["@every 1d", /is not an interval: give a duration in h, m and s/],
+  ["@every 1M", /is not an interval: give a duration in h, m and s/],
+  ["@every -5s", /is not an interval: give a duration in h, m and s/],
+  ["@every 0s", /is not an interval: give whole seconds, from 1s to 8784h/],
+  ["@every 1500ms", /give whole seconds/],
+  ["@every 8784h1s", /give whole seconds/],
   ["0 0 3 * * *", /seconds or years is not supported: give five fields/],
   ["CRON_TZ=UTC 0 3 * * *", /a zone in the expression is not supported: give/],
   ["0 22-2 * * *", /runs backwards, so write 22-23,0-2/],
 ])("%p is refused with a way around", (cron, message) => {
   expect(() => defineSchedule("job", cron)).toThrow(message);
+});
+
+test.each([
+  ["@every 1s", "@every 1s", 1],
+  ["@every 90s", "@every 1m30s", 90],
+  [" @EVERY  1h30m", "@every 1h30m", 5_400],
+  ["@every 1.1h", "@every 1h6m", 3_960],
+  ["@every 7000ms", "@every 7s", 7],
+  ["@every 168h0m0s", "@every 168h", 604_800],
+])("%p is stored as %p, and its times are the multiples of %d s", (cron, stored, seconds) => {
+  const { timetable, warnings } = defineSchedule("job", cron, { timeZone: "America/Havana" });
+  expect([timetable.cron, timetable.timeZone, warnings]).toEqual([stored, "UTC", []]);
+  const ms = seconds * 1e3;
+  const last = NOON - (NOON % ms);
+  expect(timetable.last(3, 0, NOON)).toEqual([last - 2 * ms, last - ms, last]);
+  expect([timetable.next(last - 1), timetable.next(last)]).toEqual([last, last + ms]);
 });
 
 test("a zone whose rules are known to be outdated gets a warning", () => {

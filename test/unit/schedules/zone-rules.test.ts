@@ -21,7 +21,7 @@ function planAfter(time: number, now: number): SchedulePlan {
     isNew: false,
     unstartedTokens: new Set<string>(),
   };
-  const contender = { ...own, definition, isMember: () => true };
+  const contender = { ...own, definition, isMember: () => true, refusal: null };
   return new SchedulePlan(
     { state, progress, progressWrittenAt: time, pauseChange: null },
     contender,

@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from types import SimpleNamespace
 from typing import Any
 
+import scripts
 import simulation
 from simulation import Json, events
 
@@ -49,6 +50,10 @@ class Call:
     callbacks: bool = False
     on_send: bool = False
     handler_puts: str = ""
+    key_states: list[str] = field(default_factory=list)
+    on_alarm: str | None = None
+    alarm_timeout_ms: float | None = None
+    plain_handlers: bool = False
     owner: str | None = None
     sleeps: bool = False
     from_now: bool = False
@@ -111,6 +116,8 @@ class Session:
         try:
             events.append({"event": "return", "number": number, "value": await self._call(number, call)})
         except hedgerow.HedgerowError as error:
+            if isinstance(error, hedgerow.RejectedError):
+                notice(f"rejected with {error.rejection.code} and {error.rejection.text}")
             events.append({"event": "failure", "number": number, "code": error.code, "message": error.message})
         except (asyncio.CancelledError, KeyboardInterrupt):
             events.append({"event": "failure", "number": number, "code": "canceled", "message": ""})
@@ -202,7 +209,11 @@ class Session:
             case "attach":
                 attach = hedgerow.attach if USES_THREADS else hedgerow.attach_async
                 options: Json = {**self._settings, "on_send": handler_of(call) if call.on_send else None}
-                self._cluster = await result_of(attach(self._address, background=call.background, **options))
+                options |= script_handlers_of(call)
+                try:
+                    self._cluster = await result_of(attach(self._address, background=call.background, **options))
+                except ValueError as error:
+                    raise hedgerow.HedgerowError("invalid_argument", str(error)) from error
             case "whileLeader":
                 await result_of(cluster.while_leader(task_of("leading", call)))
             case "whileOwner":
@@ -287,6 +298,26 @@ def handler_of(call: Call) -> Callable[..., object]:
     return callback_of(handle)
 
 
+def script_handlers_of(call: Call) -> Json:
+    async def on_message(game: scripts.Game, data: bytes, step: hedgerow.Step[Any]) -> str:
+        return await scripts.run_step(data.decode(), game, step, result_of)
+
+    async def on_alarm(game: scripts.Game, step: hedgerow.Step[Any]) -> None:
+        await scripts.run_step(call.on_alarm or "", game, step, result_of)
+
+    async def on_plain(data: bytes, message: Any) -> str:
+        return await scripts.run_plain(data.decode(), message.node, result_of)
+
+    handlers: Json = {
+        "on_message": callback_of(on_message),
+        "on_alarm": None if call.on_alarm is None else callback_of(on_alarm),
+        "alarm_timeout": call.alarm_timeout_ms and call.alarm_timeout_ms / 1000,
+    }
+    plain_names = ("on_key", "on_send", "on_broadcast") if call.plain_handlers else ()
+    key_states = {prefix: hedgerow.KeyState(scripts.Game, **handlers) for prefix in call.key_states}
+    return {"key_states": key_states, **dict.fromkeys(plain_names, callback_of(on_plain))}
+
+
 def key_observer_of(call: Call) -> Callable[..., object]:
     async def observe(change: Any) -> None:
         await sleep(call.linger_ms / 1000)
@@ -299,7 +330,7 @@ async def notice_members(members: list[Any]) -> None:
     notice(f"members: {' '.join(member.address for member in members)}")
 
 
-def callback_of(function: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., object]:
+def callback_of(function: Callable[..., Coroutine[Any, Any, object]]) -> Callable[..., object]:
     """With threads, the client takes only plain functions."""
     return (lambda *arguments: run_blocking(function(*arguments))) if USES_THREADS else function
 
@@ -338,9 +369,12 @@ def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
     return interrupt
 
 
-def run_blocking(work: Coroutine[Any, Any, None]) -> None:
-    with suppress(StopIteration):
+def run_blocking(work: Coroutine[Any, Any, object]) -> object:
+    try:
         work.send(None)
+    except StopIteration as end:
+        return end.value
+    raise RuntimeError("a thread's coroutine has waited for an event loop")
 
 
 async def result_of(returned: Awaitable[Any] | Any) -> Any:

@@ -31,6 +31,8 @@ from ._errors import (
     OutcomeUnknownError,
     OutOfReachError,
     OverloadedError,
+    RejectedError,
+    Rejection,
     StoppedError,
     StoreFailedError,
     TakenError,
@@ -41,6 +43,7 @@ from ._errors import (
     WrongClusterError,
     WrongNodeError,
 )
+from ._rejected import Rejected
 from ._signature import verify_callback
 from ._types import (
     Batch,
@@ -70,6 +73,8 @@ if TYPE_CHECKING:
     from ._callbacks import to_thread
     from ._cluster import Cluster, Watch, connect
     from ._mirror import Mirror
+    from ._states.key_state import KeyState
+    from ._states.step import Step
     from ._tasks import Background
 else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
@@ -83,11 +88,13 @@ else:
         "Cluster": "._cluster",
         "KeyMessage": "._attach.types",
         "KeySet": "._attach.types",
+        "KeyState": "._states.key_state",
         "LeaderMessage": "._attach.types",
         "Message": "._attach.types",
         "Mirror": "._mirror",
         "Owned": "._attach.types",
         "OwnedChange": "._attach.types",
+        "Step": "._states.step",
         "Term": "._attach.types",
         "Watch": "._cluster",
         "attach": "._attach.cluster",
@@ -135,6 +142,7 @@ __all__ = [
     "InvalidArgumentError",
     "KeyMessage",
     "KeySet",
+    "KeyState",
     "LeaderMessage",
     "Member",
     "Message",
@@ -157,10 +165,14 @@ __all__ = [
     "Owned",
     "OwnedChange",
     "Permit",
+    "Rejected",
+    "RejectedError",
+    "Rejection",
     "Reply",
     "Run",
     "RunInfo",
     "ScheduleInfo",
+    "Step",
     "StoppedError",
     "StoreFailedError",
     "TakenError",

@@ -1,6 +1,7 @@
 """The error of all calls, with a subclass for each code."""
 
-from functools import update_wrapper
+from dataclasses import dataclass
+from functools import cached_property, update_wrapper
 from typing import Any, Literal, Self, cast
 
 ErrorCode = Literal[
@@ -29,6 +30,7 @@ ErrorCode = Literal[
     "not_supported",
     "no_handler",
     "handler_failed",
+    "rejected",
     "overloaded",
     "stopped",
     "other_cluster",
@@ -43,6 +45,19 @@ ErrorCode = Literal[
 
 CLIENT_CLOSED = "the client is closed"
 """In the message of each `stopped` and `claim_lost` that a client's own close causes."""
+
+
+@dataclass(frozen=True)
+class Rejection:
+    """A handler's refusal of a message, as its sender gets it in a `RejectedError`."""
+
+    code: str
+    """The handler's own code, such as `not_your_turn`."""
+    text: str = ""
+    """The handler's text for people. Empty if it gave none."""
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.text}" if self.text else self.code
 
 
 class HedgerowError(Exception):
@@ -192,6 +207,28 @@ class HandlerFailedError(HedgerowError):
     """`handler_failed`: a handler of a message, or a mirror's `on_change`, has raised an error."""
 
 
+class RejectedError(HedgerowError):
+    """`rejected`: a handler has refused the message by raising `Rejected`. The message was not done.
+
+    Example:
+        try:
+            cluster.send_to_owner("games/7", "x")
+        except hedgerow.RejectedError as error:
+            print(error.rejection.code, error.rejection.text)
+    """
+
+    @cached_property
+    def rejection(self) -> Rejection:
+        """The handler's code and text. An error that the program constructs takes them from `CODE: TEXT`."""
+        code, _, text = self.message.partition(": ")
+        return Rejection(code, text)
+
+    def copy(self) -> Self:
+        copied = super().copy()
+        copied.rejection = self.rejection
+        return copied
+
+
 class OverloadedError(HedgerowError):
     """`overloaded`: too many calls or streams are waiting. Nothing was done."""
 
@@ -254,6 +291,7 @@ _SUBCLASSES: dict[ErrorCode, type[HedgerowError]] = {
     "not_supported": NotSupportedError,
     "no_handler": NoHandlerError,
     "handler_failed": HandlerFailedError,
+    "rejected": RejectedError,
     "overloaded": OverloadedError,
     "stopped": StoppedError,
     "other_cluster": OtherClusterError,

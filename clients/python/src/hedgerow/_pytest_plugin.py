@@ -10,7 +10,8 @@ if TYPE_CHECKING:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "hedgerow(attach=False, flags=()): options of the fixture hedgerow_node")
+    marker = "hedgerow(attach=False, state_prefixes=(), flags=())"
+    config.addinivalue_line("markers", f"{marker}: options of the fixture hedgerow_node")
 
 
 @pytest.fixture

@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import re
 import uuid
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
@@ -33,6 +34,15 @@ _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 2
 """Seconds after a refused request. The job should run soon after an operator has removed the cause."""
 _MAX_ERROR_LENGTH = 1000
 """Maximum characters of a job's error. The schedule's history stores it with each run."""
+_UNKNOWN_FORM = re.compile("(@every|the last day of the month,) is not supported")
+"""How nodes of 0.5.0 refuse `@every` and `L`."""
+
+
+def _older_node_error(error: HedgerowError) -> HedgerowError | None:
+    """`not_supported` if a node has refused an expression that its release lacks. An update ends that."""
+    if error.code != "invalid_argument" or not _UNKNOWN_FORM.search(str(error)):
+        return None
+    return HedgerowError("not_supported", "@every and L need nodes of release 0.6.0: update the nodes")
 
 
 class Schedule:
@@ -84,9 +94,10 @@ class Schedule:
             try:
                 await self._request_attempt(stopping)
             except HedgerowError as error:
-                if stopping.is_set() or not (is_transient(error) or self._settled.done()):
+                older_node = _older_node_error(error)
+                if stopping.is_set() or not (is_transient(error) or older_node or self._settled.done()):
                     raise
-                delay = self._delay_after(error, failures, responded_at)
+                delay = self._delay_after(older_node or error, failures, responded_at)
                 failures += 1
                 await pause(delay, stopping)
                 continue

@@ -13,7 +13,7 @@ import pyqwest
 from connectrpc.client import ResponseMetadata
 from connectrpc.errors import ConnectError
 
-from ._errors import HedgerowError
+from ._errors import HedgerowError, RejectedError, Rejection
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._older import missing_call_error
 
@@ -125,7 +125,10 @@ def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> He
     if detail is None:
         return None
     current = detail.current if detail.has_field("current") else None
-    return HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
+    error = HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
+    if isinstance(error, RejectedError) and detail.rejection is not None:
+        error.rejection = Rejection(detail.rejection.code, detail.rejection.text)
+    return error
 
 
 def _proxy_error(

@@ -1,4 +1,4 @@
-"""Real nodes for tests. With pytest, use the fixture `hedgerow_node`."""
+"""Real nodes for tests, and a key that needs none. With pytest, use the fixture `hedgerow_node`."""
 
 import importlib.metadata
 import json
@@ -17,9 +17,10 @@ from datetime import datetime
 from ._arguments import check_type, texts_of
 from ._cluster import Cluster, connect
 from ._errors import HedgerowError
+from ._states.offline_key import OfflineKey
 from ._types import RunInfo
 
-__all__ = ["Node", "start_node"]
+__all__ = ["Node", "OfflineKey", "start_node"]
 
 _ATTACH_FLAGS = ("--attach", "--shards", "251")
 _SILENCE_TIMEOUT = 180
@@ -57,6 +58,18 @@ class Node:
         check_type(str, key=key)
         self._post("test/revoke-key", key)
 
+    def ring_alarm(self, key: str) -> None:
+        """Runs one attempt of a key's alarm now, whatever its time, and returns after the step's commit.
+
+        Raises `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no
+        attached service has `on_alarm` for the key. With asyncio, call it by `asyncio.to_thread`.
+
+        Example:
+            node.ring_alarm("games/7")
+        """
+        check_type(str, key=key)
+        self._post("test/ring-alarm", key)
+
     def run_schedule(self, name: str) -> RunInfo:
         """Runs a schedule's job once, now, and returns the run when it has its `outcome`. A failed job is no error.
 
@@ -93,7 +106,9 @@ class Node:
 
 
 @contextmanager
-def start_node(*, attach: bool = False, flags: Sequence[str] = ()) -> Iterator[Node]:
+def start_node(
+    *, attach: bool = False, state_prefixes: Sequence[str] = (), flags: Sequence[str] = ()
+) -> Iterator[Node]:
     """Runs a node during a `with` block. Raises `RuntimeError` with the node's error if it does not start.
 
     The node stops and deletes its files at the end of the block, and when this process dies. It runs the binary that
@@ -105,9 +120,12 @@ def start_node(*, attach: bool = False, flags: Sequence[str] = ()) -> Iterator[N
 
     Args:
         attach: Whether a service can attach to the node, lead, and own the keys of 251 shards.
+        state_prefixes: The prefixes of a service's `key_states`, such as `["games/"]`. They imply `attach`.
         flags: Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`.
     """
-    command = [*_find_command(), "test-node", *(_ATTACH_FLAGS if attach else ()), *texts_of("flags", flags)]
+    prefix_flags = [f"--state-prefix={prefix}" for prefix in texts_of("state_prefixes", state_prefixes)]
+    attach_flags = _ATTACH_FLAGS if attach or prefix_flags else ()
+    command = [*_find_command(), "test-node", *attach_flags, *prefix_flags, *texts_of("flags", flags)]
     with _run_process(command) as address, connect(address) as client:
         yield Node(address, client)
 

@@ -13,8 +13,10 @@ from .._connection import Connection, File, Token
 from .._fork import check_process, is_forked
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._handler_reply import HandlerReply
 from .._service import Service
 from .._signal import Signal
+from .._states.key_state import KeyState
 from .._tasks import Background
 from .._types import Fence, Member
 from .fences import refusing_none_fence
@@ -23,9 +25,8 @@ from .handler_call import Handler, current_callers
 from .process import AttachedProcess
 from .runners import HandlerRunner, TaskRunner
 from .sigterm import handling_sigterm
+from .step_handlers import StepHandler, step_handlers_of
 from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
-
-HandlerReply = bytes | str | None
 
 _DEFAULT_ATTACH_TIMEOUT = 60
 """Seconds. The node starts beside the process, and may first wait for its database."""
@@ -38,6 +39,7 @@ def attach_async(
     on_send: Callable[[bytes, LeaderMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_key: Callable[[bytes, KeyMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    key_states: Mapping[str, KeyState[Any, asyncio.Event]] | None = None,
     on_gap: Callable[[], object] | None = None,
     attach_timeout: Seconds | None = None,
     background: bool = False,
@@ -64,10 +66,11 @@ def attach_async(
     for name, handler in handlers.items():
         if not is_async(handler):
             raise TypeError(f"{name} is a plain function, which blocks the loop: use async def, or hedgerow.attach()")
+    steps = step_handlers_of(key_states, is_async=True)
     check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
     wait = attach_wait_of(attach_timeout, background)
-    node = AsyncAttachedCluster(connection, timeout, wait, handlers, on_gap, on_ephemeral_lost, TaskRunner())
+    node = AsyncAttachedCluster(connection, timeout, wait, handlers, steps, on_gap, on_ephemeral_lost, TaskRunner())
     if close_on_signal:
         node._close_on_signal()
     return node
@@ -116,6 +119,7 @@ class AsyncAttachedCluster(AsyncCluster):
         timeout: Seconds,
         attach_timeout: float | None,
         handlers: Mapping[str, Callable[[bytes, Any], object]],
+        step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
         runner: HandlerRunner,
@@ -127,7 +131,7 @@ class AsyncAttachedCluster(AsyncCluster):
         self._facade = facade or self
         by_kind = {_KINDS[name]: Handler(name, function) for name, function in handlers.items()}
         self._process = AttachedProcess(
-            self._facade, self._calls, connection, by_kind, on_gap, runner, self._task_failures
+            self._facade, self._calls, connection, by_kind, step_handlers, on_gap, runner, self._task_failures
         )
 
     put = refusing_none_fence(AsyncCluster.put)
@@ -184,7 +188,7 @@ class AsyncAttachedCluster(AsyncCluster):
     def owned(self, key: str) -> Owned[asyncio.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `key_states`, `while_owner` or `observe_owned` owns keys.
 
         Example:
             if owned := node.owned("document-1"):

@@ -5,7 +5,8 @@ import builtins
 import inspect
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -15,16 +16,19 @@ from .._connection import Connection, File, Token
 from .._fork import is_forked
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._handler_reply import HandlerReply
 from .._loop_thread import call_in_thread
 from .._service import Service
+from .._states.key_state import KeyState
 from .._tasks import Background
 from .._threads import has_greenlets
 from .._timers import Timer
 from .._types import Member
-from .async_cluster import AsyncAttachedCluster, HandlerReply, attach_wait_of, connection_to, given, lookup_request
+from .async_cluster import AsyncAttachedCluster, attach_wait_of, connection_to, given, lookup_request
 from .fences import refusing_none_fence
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
+from .step_handlers import StepHandler, step_handlers_of
 from .thread_pool import ThreadPool
 from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
 
@@ -38,6 +42,7 @@ def attach(
     on_send: Callable[[bytes, LeaderMessage[threading.Event]], HandlerReply] | None = None,
     on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
     on_key: Callable[[bytes, KeyMessage[threading.Event]], HandlerReply] | None = None,
+    key_states: Mapping[str, KeyState[Any, threading.Event]] | None = None,
     on_gap: Callable[[], object] | None = None,
     attach_timeout: Seconds | None = None,
     background: bool = False,
@@ -66,6 +71,9 @@ def attach(
         on_send: Handles the messages to the leader. Its context is also the leader's fence.
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
+        key_states: The handlers of keys with a stored state and an alarm, by prefix. Such keys never reach `on_key`.
+            Raises `not_found` unless the cluster has each prefix, as by the nodes' `--state-prefix`, and
+            `not_supported` at a node before 0.6.0.
         on_gap: Called when the process may have missed a broadcast: drop your cache.
         attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds.
         background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
@@ -75,12 +83,13 @@ def attach(
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
+    steps = step_handlers_of(key_states, is_async=False)
     check_count(1, max_handler_threads=max_handler_threads)
     check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
     wait = attach_wait_of(attach_timeout, background)
     node = AttachedCluster(
-        connection, timeout, wait, max_handler_threads, handlers, on_gap, on_ephemeral_lost, close_on_signal
+        connection, timeout, wait, max_handler_threads, handlers, steps, on_gap, on_ephemeral_lost, close_on_signal
     )
     node._attach()
     return node
@@ -108,6 +117,7 @@ class AttachedCluster(Cluster):
         attach_timeout: float | None,
         max_handler_threads: int,
         handlers: dict[str, Callable[[bytes, Any], object]],
+        step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
         close_on_signal: bool,
@@ -121,6 +131,10 @@ class AttachedCluster(Cluster):
                 timeout,
                 attach_timeout,
                 {name: self._marking_worker()(handler) for name, handler in handlers.items()},
+                {
+                    prefix: replace(each, function=self._marking_worker()(each.function))
+                    for prefix, each in step_handlers.items()
+                },
                 on_gap and partial(self._call_in_thread, on_gap),
                 on_ephemeral_lost and partial(self._call_in_thread, on_ephemeral_lost),
                 self._runner,
@@ -161,7 +175,7 @@ class AttachedCluster(Cluster):
     def owned(self, key: str) -> Owned[threading.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `key_states`, `while_owner` or `observe_owned` owns keys.
 
         Example:
             if owned := node.owned("document-1"):

@@ -11,6 +11,7 @@ from .attachment import Attachment
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT
 from .handler_call import Handler, HandlerCall
 from .runners import HandlerRunner
+from .step_handlers import MISSING_STEP_HANDLER
 
 _CANCEL_DELAY = WORK_STOP_TIMEOUT / 2
 """Seconds for which a handler may continue after the loss of its grant. A planned move then fails no quick message."""
@@ -21,11 +22,18 @@ _MAX_WAIT_SHARE = 0.9
 class Dispatcher:
     """It outlasts attachments, since a key's handler may do so too."""
 
-    def __init__(self, node: object, handlers: Mapping[pb.DeliveryKind, Handler], runner: HandlerRunner) -> None:
+    def __init__(
+        self,
+        node: object,
+        handlers: Mapping[pb.DeliveryKind, Handler],
+        step_handlers: Mapping[str, Handler],
+        runner: HandlerRunner,
+    ) -> None:
         self.idle = asyncio.Event()
         self.idle.set()
         self._node = node
         self._handlers = handlers
+        self._step_handlers = step_handlers
         self._runner = runner
         self._calls: dict[tuple[Attachment, int], HandlerCall] = {}
         self._queues: dict[str, dict[HandlerCall, None]] = {}
@@ -36,7 +44,7 @@ class Dispatcher:
 
     def accept(self, attachment: Attachment, delivery: pb.Delivery) -> None:
         kind, grant = delivery.kind, None
-        handler = None if self._is_closed else self._handlers.get(kind)
+        handler = None if self._is_closed else self._handler_of(delivery)
         if kind != pb.DeliveryKind.BROADCAST:
             grant = attachment.grants.get(delivery.shard if kind == pb.DeliveryKind.KEY else LEADERSHIP)
             if grant is None or grant.token != delivery.token:
@@ -77,6 +85,11 @@ class Dispatcher:
     def cancel_all(self) -> None:
         for call in self._calls.values():
             call.cancel_after(0)
+
+    def _handler_of(self, delivery: pb.Delivery) -> Handler | None:
+        if delivery.step is None:
+            return self._handlers.get(delivery.kind)
+        return self._step_handlers.get(delivery.step.prefix, MISSING_STEP_HANDLER)
 
     def _start(self, call: HandlerCall) -> None:
         if call.grant is not None and not call.grant.announced.is_set():

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextvars
-import inspect
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -13,12 +12,15 @@ from .._callbacks import is_interruption, log_failure
 from .._clock import now
 from .._errors import HedgerowError, message_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._handler_reply import bytes_of_reply
 from .._log import logger
+from .._rejected import Rejected
 from .._signal import Signal
+from .._states.step_runner import StepResult
 from .._timers import Timer
 from .attachment import Attachment
 from .grant import Grant
-from .result_sender import Outcome
+from .result_sender import Outcome, StepReply
 from .runners import NoThreadError
 from .types import KeyMessage, LeaderMessage, Message
 
@@ -31,7 +33,7 @@ _current: contextvars.ContextVar["HandlerCall"] = contextvars.ContextVar("hedger
 @dataclass(frozen=True)
 class Handler:
     name: str
-    function: Callable[[bytes, Any], object]
+    function: Callable[[Any, Any], object]
 
 
 def current_callers(node: object) -> str | None:
@@ -102,7 +104,7 @@ class HandlerCall:
         else:
             message = LeaderMessage(grant.name, grant.token, lost, *fields)
         self.has_started = True
-        return self._handler.function(delivery.data, message)
+        return self._handler.function(delivery.data if delivery.step is None else delivery, message)
 
     def finish(self, reply: object, error: BaseException | None) -> None:
         self.has_ended, self.cancel = True, None
@@ -117,33 +119,49 @@ class HandlerCall:
             self.abort(reason)
 
     def _time_out(self) -> None:
-        self.abort(HedgerowError("timeout", "the sender's timeout is over"))
+        problem = "the alarm's timeout is over" if self._is_alarm else "the sender's timeout is over"
+        self.abort(HedgerowError("timeout", problem))
 
-    def _outcome_of(self, reply: object, error: BaseException | None) -> Outcome:
-        name = self._handler.name
+    @property
+    def _is_alarm(self) -> bool:
+        return self.delivery.step is not None and self.delivery.step.is_alarm
+
+    @property
+    def _name(self) -> str:
+        """The handler's name in errors."""
+        if self.delivery.step is None:
+            return self._handler.name
+        return f"{'on_alarm' if self._is_alarm else 'on_message'} of {self.delivery.key!r}"
+
+    def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:
         if not self.has_started:
-            return f"{name} was not called, since {error}" if isinstance(error, NoThreadError) else None
+            return f"{self._name} was not called, since {error}" if isinstance(error, NoThreadError) else None
         if error is None:
-            try:
-                return _bytes_of_reply(reply, self.attachment.node.max_message_bytes)
-            except (TypeError, ValueError) as problem:
-                logger.error("%s has a bad reply: %s", name, problem)
-                return f"{name} has a bad reply: {problem}"
+            return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
+        if isinstance(error, Rejected) and self.delivery.kind != pb.DeliveryKind.BROADCAST and not self._is_alarm:
+            return error._rejection
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):
-            return f"{name} was canceled: {reason.message}"
+            return f"{self._name} was canceled: {reason.message}"
         if reason is None or not is_interruption(error):
-            log_failure(f"{name} failed", error)
+            log_failure(f"{self._name} failed", error)
         return message_of(error)[:_MAX_FAILURE_LENGTH]
 
+    def _step_outcome_of(self, result: StepResult) -> Outcome:
+        """A handler may end half done at `lost`. The node cannot see that this process closes, or has lost a grant."""
+        if reason := self.lost.reason:
+            return f"{self._name} was canceled, and nothing was stored: {reason.message}"
+        reply = self._reply_of(result.reply)
+        return StepReply(reply, result.change) if isinstance(reply, bytes) else reply
 
-def _bytes_of_reply(reply: object, limit: int) -> bytes:
-    if inspect.iscoroutine(reply):
-        reply.close()
-        raise TypeError("it is a coroutine: await it in an async handler of hedgerow.attach_async()")
-    if reply is not None and not isinstance(reply, str | bytes | bytearray | memoryview):
-        raise TypeError(f"it is {type(reply).__name__}: return bytes, str or None, as from json.dumps()")
-    data = reply.encode() if isinstance(reply, str) else bytes(reply or b"")
-    if len(data) > limit:
-        raise ValueError(f"it has {len(data)} bytes: return at most {limit}, or raise the nodes' --max-message")
-    return data
+    def _reply_of(self, returned: object) -> bytes | str:
+        """The reply's bytes, or the message of a failure."""
+        limit = self.attachment.node.max_message_bytes
+        try:
+            if len(reply := bytes_of_reply(returned)) <= limit:
+                return reply
+            problem = f"it has {len(reply)} bytes: return at most {limit}, or raise the nodes' --max-message"
+        except (TypeError, ValueError) as error:
+            problem = str(error)
+        logger.error("%s has a bad reply: %s", self._name, problem)
+        return f"{self._name} has a bad reply: {problem}"

@@ -30,6 +30,7 @@ from .owned_notifier import OwnedNotifier
 from .roles import Role, Roles
 from .runners import HandlerRunner
 from .shards import shard_of
+from .step_handlers import StepHandler
 from .types import OwnedChange
 
 _ATTACH_TIMEOUT = 5
@@ -51,6 +52,7 @@ class AttachedProcess:
         calls: Calls,
         connection: Connection,
         handlers: Mapping[pb.DeliveryKind, Handler],
+        step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
         runner: HandlerRunner,
         failures: FailureCounts,
@@ -59,8 +61,10 @@ class AttachedProcess:
         self._calls = calls
         self._connection = connection
         self._on_gap = None if on_gap is None else with_blocking_warning("on_gap", on_gap)
-        self._roles = Roles(connection.address, handlers, self._renew_soon)
-        self._dispatcher = Dispatcher(node, handlers, runner)
+        self._roles = Roles(connection.address, handlers, bool(step_handlers), self._renew_soon)
+        self._dispatcher = Dispatcher(node, handlers, step_handlers, runner)
+        declarations = [handler.declaration for handler in step_handlers.values()]
+        self._state_handlers = pb.StateHandlers(handlers=declarations) if declarations else None
         self._tasks = GrantTasks(self.grant_of, failures)
         self._observing = BackgroundGroup()
         self._gap_observers = Observers[None]("on_gap", self._observing, latest_only=True)
@@ -254,8 +258,9 @@ class AttachedProcess:
             self._settled.set()  # `attach` raises an unexpected error
 
     async def _attach_once(self) -> Attachment:
+        request = pb.AttachRequest(process=worker_name(), state_handlers=self._state_handlers)
         try:
-            node = await self._calls.attempt(Service.attach, pb.AttachRequest(process=worker_name()), _ATTACH_TIMEOUT)
+            node = await self._calls.attempt(Service.attach, request, _ATTACH_TIMEOUT)
         except HedgerowError as error:
             if error.code != "not_supported" or "--attach" in error.message:
                 raise
@@ -265,12 +270,22 @@ class AttachedProcess:
             raise HedgerowError(
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
+        if self._state_handlers is not None and not node.runs_steps:
+            await self._detach_unused(node)  # before a renewal could offer the node a role
+            problem = f"{self._connection.address} has a release before 0.6.0, which runs no key_states"
+            raise HedgerowError("not_supported", f"{problem}: update the node")
         self._connection.set_attachment(node.attachment)
         self._tasks.restart_counts()
         self._attachment = Attachment(self._calls, self._connection, node, self)
         for unsupported in self._roles.unsupported_errors(node):
             self.on_error(unsupported)
         return self._attachment
+
+    async def _detach_unused(self, node: pb.AttachResponse) -> None:
+        try:
+            await self._calls.attempt(Service.detach, pb.DetachRequest(attachment=node.attachment), _DETACH_TIMEOUT)
+        except HedgerowError as error:
+            logger.debug("an unused attachment is left to expire: %s", error)
 
     async def _detach(self, attachment: Attachment) -> None:
         try:

@@ -4,18 +4,24 @@ import asyncio
 import itertools
 from collections import deque
 from collections.abc import Awaitable, Callable
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from protobuf import Oneof
 
 from .._calls import FIRST_PAUSE, LONGEST_PAUSE
 from .._clock import backoff
-from .._errors import HedgerowError
+from .._errors import HedgerowError, Rejection
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._timers import sleep
 
-Outcome = bytes | str | None
-"""A reply, the message of a failure, or None for a delivery whose handler was not called."""
+
+class StepReply(NamedTuple):
+    reply: bytes
+    change: pb.StepChange
+
+
+Outcome = bytes | StepReply | Rejection | str | None
+"""A reply, a rejection, the message of a failure, or None for a delivery whose handler was not called."""
 
 _Reply = Oneof[Literal["reply"], bytes]
 _Refused = Oneof[Literal["refused"], bool]
@@ -75,7 +81,7 @@ class ResultSender:
         batch: list[tuple[int, Outcome]] = []
         size = 0
         while self._ready and len(batch) < _MAX_RESULTS:
-            size += len(self._ready[0][1] or b"")
+            size += _size_of(self._ready[0][1])
             if batch and size > _MAX_BYTES:
                 break
             batch.append(self._ready.popleft())
@@ -89,14 +95,33 @@ class ResultSender:
             except HedgerowError as error:
                 self._on_error(error)
                 if error.code == "too_large":  # a proxy would refuse each repetition, and later results would wait
-                    failure = f"the reply was not sent: {error.message}"
-                    batch = [(number, failure if isinstance(each, bytes) else each) for number, each in batch]
+                    batch = [(number, _without_reply(each, error)) for number, each in batch]
                 await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
+
+
+def _size_of(outcome: Outcome) -> int:
+    if isinstance(outcome, bytes):
+        return len(outcome)
+    if isinstance(outcome, StepReply):
+        return len(outcome.reply) + len(outcome.change.state.encode())
+    size = len(str(outcome or "").encode(errors="replace"))
+    return 2 * size if isinstance(outcome, Rejection) else size  # a rejection also travels as a failure
+
+
+def _without_reply(outcome: Outcome, error: HedgerowError) -> Outcome:
+    if isinstance(outcome, StepReply):
+        return f"the step's result is too large for a proxy, and nothing was stored: {error.message}"
+    return f"the reply was not sent: {error.message}" if isinstance(outcome, bytes) else outcome
 
 
 def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
     if isinstance(outcome, bytes):
         return pb.DeliveryResult(number=number, result=_Reply("reply", outcome))
+    if isinstance(outcome, StepReply):
+        return pb.DeliveryResult(number=number, result=_Reply("reply", outcome.reply), change=outcome.change)
+    if isinstance(outcome, Rejection):
+        rejection = pb.Rejection(code=outcome.code, text=outcome.text)
+        return pb.DeliveryResult(number=number, result=_Failure("failure", str(outcome)), rejection=rejection)
     if outcome is None:
         return pb.DeliveryResult(number=number, result=_Refused("refused", True))
     return pb.DeliveryResult(number=number, result=_Failure("failure", outcome))

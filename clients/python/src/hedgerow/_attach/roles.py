@@ -23,12 +23,18 @@ class Roles:
     """A process has a role while a handler, task or observer uses it. `on_change` is called when that changes."""
 
     def __init__(
-        self, address: str, handlers: Mapping[pb.DeliveryKind, Handler], on_change: Callable[[], None]
+        self,
+        address: str,
+        handlers: Mapping[pb.DeliveryKind, Handler],
+        has_key_states: bool,
+        on_change: Callable[[], None],
     ) -> None:
         self._address = address
         self._handlers = handlers
         self._on_change = on_change
-        self._users = Counter(role for kind, role in _HANDLER_ROLES.items() if kind in handlers)
+        self._handler_names: dict[Role, str] = {"owns": "key_states"} if has_key_states else {}
+        self._handler_names |= {role: handlers[kind].name for kind, role in _HANDLER_ROLES.items() if kind in handlers}
+        self._users = Counter(self._handler_names.keys())
         self._due_warnings = dict(_UNUSED_WARNINGS)
         self._logged_as_unsupported: set[Role] = set()
 
@@ -64,8 +70,8 @@ class Roles:
 
     def unsupported_errors(self, node: pb.AttachResponse) -> Iterator[HedgerowError]:
         """The same for all present work."""
-        for kind, role in _HANDLER_ROLES.items():
-            what = self._handlers[kind].name if kind in self._handlers else "a task"
+        for role in _HANDLER_ROLES.values():
+            what = self._handler_names.get(role, "a task")
             if self._users[role] and (error := self.unsupported_error(node, role, what)):
                 yield error
 

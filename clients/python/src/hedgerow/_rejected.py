@@ -1,0 +1,46 @@
+"""A handler's refusal of a message."""
+
+import re
+
+from ._arguments import check_type
+from ._errors import Rejection
+
+_CODE = re.compile(r"[A-Za-z0-9_.-]{1,64}")
+"""Codes go into headers and log lines unchanged."""
+_MAX_TEXT_LENGTH = 500
+"""Maximum characters of a rejection's text, as of a handler's error."""
+
+
+class Rejected(Exception):  # noqa: N818
+    """Raise it in `on_key`, `on_send` or the `on_message` of a `KeyState` to refuse the message.
+
+    The sender gets a `RejectedError`, whose `rejection` has this `code` and `text`. Logs and alerts do not count it as
+    a failure. In any other handler it is an ordinary error.
+
+    Example:
+        raise hedgerow.Rejected("not_your_turn", "wait for the other player")
+
+    Args:
+        code: 1 to 64 ASCII letters, digits, `_`, `-` and `.`. Another one raises ValueError.
+        text: For people. It is cut to 500 characters.
+    """
+
+    def __init__(self, code: str, text: str = "") -> None:
+        check_type(str, code=code, text=text)
+        if not _CODE.fullmatch(code):
+            fix = 'pass 1 to 64 letters, digits, "_", "-" and ".", such as "not_your_turn"'
+            raise ValueError(f"the code of a rejection is invalid: {fix}")
+        # The code may be a member of an enum, whose `str` is its name.
+        self._rejection = Rejection(str.__str__(code), text[:_MAX_TEXT_LENGTH].encode(errors="replace").decode())
+        super().__init__(self.code, self.text)
+
+    @property
+    def code(self) -> str:
+        return self._rejection.code
+
+    @property
+    def text(self) -> str:
+        return self._rejection.text
+
+    def __str__(self) -> str:
+        return str(self._rejection)

@@ -1,0 +1,332 @@
+"""Convert between the values of a state and JSON trees, as `json.loads` returns them.
+
+Both directions check each value, and copy each list and dict. So a handler cannot change a tree.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Sequence
+from types import NoneType
+from typing import Any, Self
+
+SCALARS = frozenset({NoneType, bool, int, float, str})
+
+_EXACT_INTEGERS = 2**53
+"""A float has each integer below this number exactly."""
+_TEXT = frozenset({str})
+
+
+class MisfitError(Exception):
+    """A value does not fit its type. The error never has the value, which may be secret."""
+
+    def __init__(self, problem: str, *path: object) -> None:
+        self.problem = problem
+        """Follows the field's name, as in "is set, not list"."""
+        self.path = path
+
+    def inside(self, name: object) -> Self:
+        self.path = (name, *self.path)
+        return self
+
+
+class Decoding:
+    """What the decoding of one state has found."""
+
+    is_exact = True
+    """Whether encoding the state would give the same tree, with the same order. That saves one encoding."""
+
+
+class Converter(ABC):
+    name: str
+    """The type, for errors."""
+    json_types: frozenset[type]
+    """The types of its JSON values. They tell the members of a union apart."""
+    plain: frozenset[type] = frozenset()
+    """Values of these types are their own JSON. Containers skip the call for them, which is most of the cost."""
+
+    @abstractmethod
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        """Raises `MisfitError`."""
+
+    @abstractmethod
+    def encode(self, value: Any) -> Any:
+        """Raises `MisfitError`. It leaves the check for NaN to `json.dumps`."""
+
+    def misfit_error(self, value: object) -> MisfitError:
+        return MisfitError(f"is {'None' if value is None else type(value).__name__}, not {self.name}")
+
+
+class ScalarConverter(Converter):
+    """None, bool, int, float or str. As in JSON, 1 and 1.0 are the same number."""
+
+    def __init__(self, kind: type) -> None:
+        self.name = "None" if kind is NoneType else kind.__name__
+        self.plain = frozenset({kind})
+        self.json_types = frozenset({int, float}) if kind in (int, float) else self.plain
+        self._kind = kind
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        value = self.encode(tree)
+        if value is not tree:
+            decoding.is_exact = False
+        return value
+
+    def encode(self, value: Any) -> Any:
+        kind = self._kind
+        if isinstance(value, kind) and (kind is bool or not isinstance(value, bool)):
+            return value
+        if kind is float and type(value) is int:
+            return float(value) if abs(value) < _EXACT_INTEGERS else value
+        if kind is int and type(value) is float and value.is_integer() and abs(value) < _EXACT_INTEGERS:
+            return int(value)
+        raise self.misfit_error(value)
+
+
+class ChoiceConverter(Converter):
+    """A `Literal`."""
+
+    def __init__(self, name: str, trees_and_values: Sequence[tuple[object, object]]) -> None:
+        self.name = name
+        self.json_types = frozenset(type(tree) for tree, _ in trees_and_values)
+        # The keys have the type, since True == 1.
+        self._values = {(type(tree), tree): value for tree, value in trees_and_values}
+        self._trees = {(type(value), value): tree for tree, value in trees_and_values}
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        return self._look_up(self._values, tree)
+
+    def encode(self, value: Any) -> Any:
+        return self._look_up(self._trees, value)
+
+    def _look_up(self, choices: dict[tuple[type, object], object], given: object) -> object:
+        try:
+            return choices[type(given), given]
+        except (KeyError, TypeError):  # a list has no hash
+            raise MisfitError(f"is no value of {self.name}") from None
+
+
+class ParsedConverter(Converter):
+    """A class whose JSON is a scalar, such as an enum or a datetime."""
+
+    def __init__(
+        self, kind: type, json_types: Iterable[type], parse: Callable[[Any], object], dump: Callable[[Any], object]
+    ) -> None:
+        self.name = kind.__name__
+        self.json_types = frozenset(json_types)
+        self._kind = kind
+        self._parse = parse
+        self._dump = dump
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        if type(tree) not in self.json_types:
+            raise self.misfit_error(tree)
+        try:
+            value = self._parse(tree)
+        except (ValueError, ArithmeticError):
+            raise MisfitError(f"is no value of {self.name}") from None
+        if self._dump(value) != tree:
+            decoding.is_exact = False
+        return value
+
+    def encode(self, value: Any) -> Any:
+        # A subclass passes unless it has more data, as a datetime in the place of a date.
+        if type(value) is self._kind or (isinstance(value, self._kind) and self._parse(self._dump(value)) == value):
+            return self._dump(value)
+        raise self.misfit_error(value)
+
+
+class ListConverter(Converter):
+    name = "list"
+    json_types = frozenset({list})
+
+    def __init__(self, item: Converter) -> None:
+        self._item = item
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        if type(tree) is not list:
+            raise self.misfit_error(tree)
+        items, plain, decode = tree.copy(), self._item.plain, self._item.decode
+        if not plain.issuperset(map(type, items)):
+            try:
+                for index, item in enumerate(items):
+                    if type(item) not in plain:
+                        items[index] = decode(item, decoding)
+            except MisfitError as misfit:
+                misfit.inside(index)
+                raise
+        return items
+
+    def encode(self, value: Any) -> Any:
+        if type(value) is not list:
+            raise self.misfit_error(value)
+        items, plain, encode = value.copy(), self._item.plain, self._item.encode
+        if not plain.issuperset(map(type, items)):
+            try:
+                for index, item in enumerate(items):
+                    if type(item) not in plain:
+                        items[index] = encode(item)
+            except MisfitError as misfit:
+                misfit.inside(index)
+                raise
+        return items
+
+
+class CollectionConverter(Converter):
+    """A set, a frozenset, or a tuple of any length. A set's list is sorted, so equal sets have equal JSON."""
+
+    json_types = frozenset({list})
+
+    def __init__(self, kind: type, item: Converter) -> None:
+        self.name = kind.__name__
+        self._kind = kind
+        self._list = ListConverter(item)
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        value = self._kind(self._list.decode(tree, decoding))
+        if self._kind is not tuple and self.encode(value) != tree:
+            decoding.is_exact = False
+        return value
+
+    def encode(self, value: Any) -> Any:
+        if type(value) is not self._kind:
+            raise self.misfit_error(value)
+        items = self._list.encode(list(value))
+        return items if self._kind is tuple else sorted(items, key=lambda item: (type(item).__name__, item))
+
+
+class TupleConverter(Converter):
+    """A tuple with a type for each position."""
+
+    json_types = frozenset({list})
+
+    def __init__(self, items: Sequence[Converter]) -> None:
+        self.name = f"a tuple of {len(items)} items"
+        self._items = items
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        return tuple(self._convert(tree, list, lambda converter, item: converter.decode(item, decoding)))
+
+    def encode(self, value: Any) -> Any:
+        return self._convert(value, tuple, lambda converter, item: converter.encode(item))
+
+    def _convert(self, given: Any, kind: type, convert: Callable[[Converter, object], object]) -> list[object]:
+        if type(given) is not kind:
+            raise self.misfit_error(given)
+        if len(given) != len(self._items):
+            raise MisfitError(f"has {len(given)} items, not {len(self._items)}")
+        items: list[object] = []
+        try:
+            for converter, item in zip(self._items, given, strict=True):
+                items.append(convert(converter, item))
+        except MisfitError as misfit:
+            misfit.inside(len(items))
+            raise
+        return items
+
+
+class DictConverter(Converter):
+    """The JSON of `key` is a text or an integer. A subclass such as Counter is refused, since a dict would return."""
+
+    name = "dict"
+    json_types = frozenset({dict})
+
+    def __init__(self, key: Converter, item: Converter) -> None:
+        self._key = key
+        self._item = item
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        if type(tree) is not dict:
+            raise self.misfit_error(tree)
+        items, plain, decode = tree.copy(), self._item.plain, self._item.decode
+        try:
+            for name, item in tree.items():
+                if type(item) not in plain:
+                    items[name] = decode(item, decoding)
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+        if str in self._key.plain:
+            return items
+        decoded = {self._decode_key(name, decoding): item for name, item in items.items()}
+        if [self._encode_key(key) for key in decoded] != list(items):  # the next commit would have both spellings
+            raise MisfitError(f"has a key that is not written as Python writes a {self._key.name}")
+        return decoded
+
+    def encode(self, value: Any) -> Any:
+        if type(value) is not dict:
+            raise self.misfit_error(value)
+        if str in self._key.plain and _TEXT.issuperset(map(type, value)):
+            items = value.copy()
+        else:
+            items = {self._encode_key(key): item for key, item in value.items()}
+        plain, encode = self._item.plain, self._item.encode
+        try:
+            for name, item in items.items():
+                if type(item) not in plain:
+                    items[name] = encode(item)
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+        return items
+
+    def _decode_key(self, name: str, decoding: Decoding) -> object:
+        try:
+            return self._key.decode(name if str in self._key.json_types else int(name), decoding)
+        except (MisfitError, ValueError):
+            raise MisfitError(f"has a key that is no {self._key.name}") from None
+
+    def _encode_key(self, key: object) -> str:
+        try:
+            tree = self._key.encode(key)
+        except MisfitError as misfit:
+            raise MisfitError(f"has a key that {misfit.problem}") from None
+        return tree if isinstance(tree, str) else str(int(tree))
+
+
+class AnyConverter(Converter):
+    """Only the values of `json.loads`, since no type says how to decode another."""
+
+    name = "dict, list, str, int, float, bool or None"
+    json_types = SCALARS | {list, dict}
+    plain = SCALARS
+
+    def __init__(self) -> None:
+        self._containers = {list: ListConverter(self), dict: DictConverter(ScalarConverter(str), self)}
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        return tree if type(tree) in SCALARS else self._containers[type(tree)].decode(tree, decoding)
+
+    def encode(self, value: Any) -> Any:
+        if container := self._containers.get(type(value)):
+            return container.encode(value)
+        if type(value) in SCALARS:
+            return value
+        raise self.misfit_error(value)
+
+
+class UnionConverter(Converter):
+    """A JSON value fits at most one member, or is a number for int and float."""
+
+    def __init__(self, members: Sequence[Converter]) -> None:
+        self.name = " | ".join(member.name for member in members)
+        self.json_types = frozenset().union(*(member.json_types for member in members))
+        self.plain = frozenset().union(*(member.plain for member in members))
+        self._members = members
+        self._by_json_type = {kind: member for member in members for kind in member.json_types}
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        if type(tree) in self.plain:
+            return tree
+        if member := self._by_json_type.get(type(tree)):
+            return member.decode(tree, decoding)
+        raise self.misfit_error(tree)
+
+    def encode(self, value: Any) -> Any:
+        if type(value) in self.plain:
+            return value
+        for member in self._members:
+            try:
+                return member.encode(value)
+            except MisfitError as misfit:
+                if misfit.path:  # this is the value's member, and a part of the value does not fit
+                    raise
+        raise self.misfit_error(value)

@@ -1,0 +1,86 @@
+"""The declaration of a state's type and handlers."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Awaitable, Callable
+from typing import Any, Generic, TypeVar, overload
+
+from .._arguments import Seconds, check_callable, check_optional_callable, seconds_of
+from .._callbacks import is_async
+from .._handler_reply import HandlerReply
+from .._types import Event
+from .state_json import StateJson
+from .step import Step
+
+State = TypeVar("State")
+_Given = TypeVar("_Given")
+
+_MAX_ALARM_TIMEOUT = 2_147_483.647
+"""Seconds. The longest delay of a node's timer."""
+
+
+class KeyState(Generic[State, Event]):
+    """The handlers for the keys under one prefix, for `key_states` of `attach`. Each key has one state and one alarm.
+
+    A handler changes the state in place. The node stores the state and the alarm together before it replies. If the
+    handler raises an error, nothing changes. With async handlers its type is `KeyState[Game, asyncio.Event]`.
+
+    Raises TypeError, with the field's name, for a type whose states cannot be stored as JSON.
+
+    Example:
+        def count(state: dict[str, int], data: bytes, step: hedgerow.Step) -> str:
+            state["count"] = state.get("count", 0) + 1
+            step.set_alarm(60)
+            return str(state["count"])
+
+        counters = hedgerow.KeyState(dict[str, int], on_message=count, on_alarm=lambda state, step: step.delete())
+
+    Args:
+        state_type: A dataclass or pydantic model whose fields have defaults, or `dict`. A key without a state gets the
+            defaults, and so do the fields that a stored state lacks.
+        on_message: Handles a message of `send_to_owner`, and returns the reply. Raise `Rejected` to refuse the message.
+        on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
+        alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
+    """
+
+    @overload
+    def __init__(
+        self: KeyState[_Given, threading.Event],
+        state_type: type[_Given],
+        *,
+        on_message: Callable[[_Given, bytes, Step[threading.Event]], HandlerReply],
+        on_alarm: Callable[[_Given, Step[threading.Event]], object] | None = None,
+        alarm_timeout: Seconds | None = None,
+    ) -> None: ...
+    @overload
+    def __init__(
+        self: KeyState[_Given, asyncio.Event],
+        state_type: type[_Given],
+        *,
+        on_message: Callable[[_Given, bytes, Step[asyncio.Event]], Awaitable[HandlerReply]],
+        on_alarm: Callable[[_Given, Step[asyncio.Event]], Awaitable[object]] | None = None,
+        alarm_timeout: Seconds | None = None,
+    ) -> None: ...
+    def __init__(
+        self,
+        state_type: type[Any],
+        *,
+        on_message: Callable[[Any, bytes, Any], object],
+        on_alarm: Callable[[Any, Any], object] | None = None,
+        alarm_timeout: Seconds | None = None,
+    ) -> None:
+        check_callable(on_message=on_message)
+        check_optional_callable(on_alarm=on_alarm)
+        self._is_async = is_async(on_message)
+        if on_alarm is not None and is_async(on_alarm) != self._is_async:
+            raise TypeError("only one of on_message and on_alarm is an async function: use async def for both or none")
+        if on_alarm is None and alarm_timeout is not None:
+            raise ValueError("alarm_timeout has no effect without on_alarm: add that handler, or remove the timeout")
+        self._json = StateJson(state_type)
+        self._on_message = on_message
+        self._on_alarm = on_alarm
+        self._alarm_timeout = (
+            None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=_MAX_ALARM_TIMEOUT)
+        )

@@ -1,0 +1,143 @@
+"""One key for tests, without a node."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Coroutine, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Any, Generic, NoReturn, cast, overload
+
+from .._arguments import bytes_of, check_text
+from .._errors import HedgerowError, message_of
+from .._handler_reply import bytes_of_reply
+from .._rejected import Rejected
+from .._types import Event
+from .key_state import KeyState, State
+from .step_runner import StepRequest, StepResult, StepRunner
+
+
+@dataclass
+class _Alarm:
+    delay: float
+    time: datetime
+    attempts: int = 0
+
+
+class OfflineKey(Generic[State, Event]):
+    """Runs the steps of one key without a node, through the same JSON as an attached process. No time passes.
+
+    With async handlers, await `send` and `ring_alarm`. Run one step at a time. `step.node` raises RuntimeError.
+
+    Example:
+        key = hedgerow.testing.OfflineKey(games, state=Game(player="o"))
+        key.send("o")
+        assert (key.state, key.alarm_in) == (Game(player="x"), 20)
+
+    Args:
+        key_state: The handlers.
+        key: The value of `step.key`.
+        state: The stored state, or its JSON, as an older release of your program has stored it. Default: none.
+    """
+
+    def __init__(
+        self, key_state: KeyState[State, Event], *, key: str = "offline", state: State | str | None = None
+    ) -> None:
+        if not isinstance(key_state, KeyState):
+            raise TypeError(f"key_state is {type(key_state).__name__}: pass hedgerow.KeyState(Game, on_message=...)")
+        check_text(key=key)
+        self._key = key
+        self._json = key_state._json
+        self._is_async = key_state._is_async
+        self._runner = StepRunner(key_state)
+        self._stored = state if state is None or isinstance(state, str) else self._json.dump(key, state)
+        self._alarm: _Alarm | None = None
+        self._turn = threading.Lock()
+
+    @property
+    def state(self) -> State | None:
+        """A copy of the stored state. None if the key has none."""
+        return None if self._stored is None else cast(State, self._json.load(self._key, self._stored).value)
+
+    @property
+    def alarm_in(self) -> float | None:
+        """The delay of the pending alarm in seconds, as given to `set_alarm`. None if the key has no alarm."""
+        return None if self._alarm is None else self._alarm.delay
+
+    @overload
+    def send(self: OfflineKey[Any, threading.Event], data: bytes | str) -> bytes: ...
+    @overload
+    def send(self: OfflineKey[Any, asyncio.Event], data: bytes | str) -> Coroutine[Any, Any, bytes]: ...
+    def send(self, data: bytes | str) -> object:
+        """Runs `on_message`, stores its changes, and returns the reply.
+
+        Raises what a sender would get: `RejectedError`, or `HandlerFailedError`, whose cause is the handler's error.
+
+        Example:
+            assert key.send("x") == b"moved"
+        """
+        return self._run_async(bytes_of(data)) if self._is_async else self._run(bytes_of(data))
+
+    @overload
+    def ring_alarm(self: OfflineKey[Any, threading.Event]) -> None: ...
+    @overload
+    def ring_alarm(self: OfflineKey[Any, asyncio.Event]) -> Coroutine[Any, Any, None]: ...
+    def ring_alarm(self) -> object:
+        """Runs one attempt of `on_alarm` now, and stores its changes.
+
+        Raises `NotFoundError` if the key has no alarm. After a `HandlerFailedError` the alarm is still pending.
+
+        Example:
+            key.ring_alarm()
+        """
+        return self._run_async(None) if self._is_async else self._run(None)
+
+    def _run(self, data: bytes | None) -> bytes | None:
+        with self._step(data, threading.Event()) as request:
+            return self._commit(request, self._runner.run(request))
+
+    async def _run_async(self, data: bytes | None) -> bytes | None:
+        with self._step(data, asyncio.Event()) as request:
+            return self._commit(request, await self._runner.run_async(request))
+
+    @contextmanager
+    def _step(self, data: bytes | None, lost: object) -> Iterator[StepRequest]:
+        """Takes the key's turn, and translates the errors of the block into those of a sender."""
+        alarm = self._alarm
+        if data is None and alarm is None:
+            raise HedgerowError("not_found", f"{self._key!r} has no alarm: send a message whose step sets one")
+        if not self._turn.acquire(blocking=False):
+            raise RuntimeError(f"a step of {self._key!r} is running: wait for its end")
+        attempt = 1
+        if data is None and alarm is not None:
+            attempt = alarm.attempts = alarm.attempts + 1
+        try:
+            yield StepRequest(self._key, self._stored, data, attempt, alarm and alarm.time, lost, _refuse_node)
+        except Exception as error:
+            if isinstance(error, Rejected) and data is not None:
+                raise HedgerowError("rejected", str(error)) from error
+            raise HedgerowError("handler_failed", message_of(error)) from error
+        finally:
+            self._turn.release()
+
+    def _commit(self, request: StepRequest, result: StepResult) -> bytes | None:
+        try:
+            reply, change = bytes_of_reply(result.reply), result.change
+        except TypeError as problem:
+            raise TypeError(f"the handler has a bad reply: {problem}") from None
+        if change.delete:
+            self._stored = None
+        elif change.has_field("state"):
+            self._stored = change.state
+        if change.has_field("alarm_in_ms"):
+            delay = timedelta(milliseconds=change.alarm_in_ms)
+            self._alarm = _Alarm(delay.total_seconds(), datetime.now(UTC) + delay)
+        elif change.delete or change.cancel_alarm or request.data is None:
+            self._alarm = None
+        return None if request.data is None else reply
+
+
+def _refuse_node() -> NoReturn:
+    raise RuntimeError("an OfflineKey has no step.node: test this handler with hedgerow.testing.start_node")

@@ -1,0 +1,166 @@
+"""The converters of classes with named fields: dataclasses and pydantic's models."""
+
+import dataclasses
+import json
+from collections.abc import Callable, Mapping
+from functools import cached_property
+from typing import Any
+
+from .converters import Converter, Decoding, MisfitError
+
+dump_tree = json.JSONEncoder(ensure_ascii=False, check_circular=False, allow_nan=False, separators=(",", ":")).encode
+"""Raises ValueError for NaN and infinity. A tree has no cycle."""
+
+
+class DataclassConverter(Converter):
+    json_types = frozenset({dict})
+
+    def __init__(self, kind: type) -> None:
+        fields = dataclasses.fields(kind)
+        self.name = kind.__name__
+        self.fields: dict[str, Converter] = {}
+        """The creator adds them afterwards, since a field may have this class itself."""
+        self.required = [field.name for field in fields if field.init and not _has_default(field)]
+        self._kind = kind
+        self._names = tuple(field.name for field in fields)
+        self._assigned = [field.name for field in fields if not field.init]
+        self._runs_own_code = hasattr(kind, "__post_init__") or hasattr(kind, "__pydantic_validator__")
+        """Such a constructor may change or refuse the fields, and may add attributes."""
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        if type(tree) is not dict:
+            raise self.misfit_error(tree)
+        if tuple(tree) == self._names and not self._runs_own_code:
+            values = tree.copy()
+        else:
+            decoding.is_exact = False
+            values = self._known_fields(tree)
+        fields = self.fields
+        try:
+            for name, value in values.items():
+                if type(value) not in fields[name].plain:
+                    values[name] = fields[name].decode(value, decoding)
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+        try:
+            return self._construct(values) if self._assigned else self._kind(**values)
+        except Exception as error:
+            raise MisfitError(f"makes the constructor of {self.name} raise {type(error).__name__}") from None
+
+    def encode(self, value: Any) -> Any:
+        if type(value) is not self._kind:
+            raise self.misfit_error(value)
+        attributes = getattr(value, "__dict__", {})
+        tree = attributes.copy() if tuple(attributes) == self._names else self._read_fields(value, attributes)
+        fields = self.fields
+        try:
+            for name, item in tree.items():
+                if type(item) not in fields[name].plain:
+                    tree[name] = fields[name].encode(item)
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+        if self._runs_own_code:
+            self.decode(tree, Decoding())  # a stored state that the constructor refuses would fail each later step
+        return tree
+
+    def _known_fields(self, tree: Mapping[str, object]) -> dict[str, object]:
+        for name in self.required:
+            if name not in tree:
+                raise MisfitError("is missing, and has no default", name)
+        return {name: tree[name] for name in self._names if name in tree}
+
+    def _construct(self, values: dict[str, object]) -> object:
+        assigned = {name: values.pop(name) for name in self._assigned if name in values}
+        instance = self._kind(**values)
+        for name, value in assigned.items():
+            object.__setattr__(instance, name, value)  # the class may be frozen
+        return instance
+
+    def _read_fields(self, instance: object, attributes: Mapping[str, object]) -> dict[str, object]:
+        for name in attributes.keys() - self._names:
+            is_cache = name.startswith("_") or isinstance(getattr(self._kind, name, None), cached_property)
+            if not is_cache and not self._runs_own_code:
+                raise MisfitError(f"has no annotation in {self.name}, so it would be lost", name)
+        for name in self._assigned:
+            if not hasattr(instance, name):
+                raise MisfitError("is missing, and has no default", name)
+        return {name: getattr(instance, name) for name in self._names}
+
+
+def _has_default(field: dataclasses.Field[Any]) -> bool:
+    return field.default is not dataclasses.MISSING or field.default_factory is not dataclasses.MISSING
+
+
+def is_model(kind: object) -> bool:
+    """Recognizes a class of pydantic 2 without importing that package."""
+    return isinstance(kind, type) and hasattr(kind, "model_validate_json") and hasattr(kind, "model_dump_json")
+
+
+class ModelConverter(Converter):
+    """The model validates and serializes itself. Pydantic's errors quote values, so none of them is passed on."""
+
+    def __init__(self, kind: Any) -> None:
+        self.name = kind.__name__
+        is_root_model = getattr(kind, "__pydantic_root_model__", False)
+        self.json_types = frozenset({dict, list, str, int, float, bool} if is_root_model else {dict})
+        self._kind = kind
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        text = dump_tree(tree)
+        model = self._validate(text)
+        if self._dump(model) != text:
+            decoding.is_exact = False
+        return model
+
+    def encode(self, value: Any) -> Any:
+        if type(value) is not self._kind:
+            raise self.misfit_error(value)
+        text = self._dump(value)
+        # Pydantic checks no assignment, and writes NaN as null and a secret as stars.
+        if (path := _first_difference(value, self._validate(text))) is not None:
+            raise MisfitError("would be read back as another value", *path)
+        return json.loads(text)
+
+    def _validate(self, text: str) -> Any:
+        try:
+            return self._kind.model_validate_json(text)
+        except ValueError as error:
+            list_errors: Callable[[], list[Any]] = getattr(error, "errors", list)
+            first = next(iter(list_errors()), {"type": type(error).__name__, "loc": ()})
+            raise MisfitError(f"fails pydantic's check {first['type']!r}", *first["loc"]) from None
+
+    def _dump(self, model: Any) -> str:
+        text = _json_of(model)
+        if text is None:
+            names = [name for name, _ in model if _json_of(model, {name}) is None]
+            raise MisfitError("has a value that pydantic cannot write as JSON", *names[:1])
+        return text
+
+
+def _json_of(model: Any, fields: set[str] | None = None) -> str | None:
+    """None if a value cannot be serialized."""
+    try:
+        text: str = model.model_dump_json(include=fields, by_alias=True, round_trip=True, warnings=False)
+    except ValueError:
+        return None
+    return text
+
+
+def _first_difference(first: Any, second: Any) -> tuple[object, ...] | None:
+    """The path of the first value that differs. A model's private attributes do not count."""
+    if first == second:
+        return None
+    if type(first) is not type(second):
+        return ()
+    if is_model(type(first)):
+        first, second = dict(iter(first)), dict(iter(second))
+    elif isinstance(first, list | tuple):
+        first, second = dict(enumerate(first)), dict(enumerate(second))
+    if not isinstance(first, dict) or first.keys() != second.keys():
+        return ()
+    for name, value in first.items():
+        if (path := _first_difference(value, second[name])) is not None:
+            return (name, *path)
+    return None

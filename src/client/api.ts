@@ -228,6 +228,21 @@ type MethodExamples = {
   shards: Methods["shards"];
   /**
    * @example
+   * for (const { prefix, late, failed } of (await client.alarmCounts({})).prefixes) console.log(prefix, late, failed);
+   */
+  alarmCounts: Methods["alarmCounts"];
+  /**
+   * @example
+   * const { alarms, next } = await client.alarms({ prefix: "games/" });
+   */
+  alarms: Methods["alarms"];
+  /**
+   * @example
+   * const { retried, next } = await client.retryAlarms({ prefix: "games/" });
+   */
+  retryAlarms: Methods["retryAlarms"];
+  /**
+   * @example
    * const { schedules } = await client.schedules({});
    * for (const { name, runs } of schedules) console.log(name, runs[0]?.outcome);
    */

@@ -34,6 +34,8 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   spillStats: "read",
   claims: "read",
   shards: "read",
+  alarmCounts: "read",
+  alarms: "read",
   schedules: "read",
   scheduleRuns: "read",
   keepHold: "idempotent",
@@ -50,6 +52,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   finishRun: "idempotent",
   pauseSchedule: "idempotent",
   resumeSchedule: "idempotent",
+  retryAlarms: "idempotent",
   runSchedule: "at most once",
   deleteSchedule: "at most once",
   // A repeated call could hit the next holder, or the next leader.

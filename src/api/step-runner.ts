@@ -27,6 +27,8 @@ export interface StepOutcome {
 
 /** Calls the user's handlers of states. */
 export interface StepRunner {
+  /** The prefixes that have a handler now; undefined: unknown. Their keys never reach a plain `onKey`. */
+  readonly prefixes?: readonly string[] | undefined;
   /** Milliseconds that an alarm's attempt may take; null if no handler takes this key's alarm now. */
   alarmTimeoutMs(prefix: string, key: string): number | null;
   /** Throws `Rejected` and the handler's errors, or a `RelayError`. Settles only when the handler has ended. */

@@ -33,7 +33,7 @@ export interface AttachNode {
   /** Address of the known leader; null if none is known. */
   readonly leader: string | null;
   /** Its members throw `not_supported` without a store. */
-  readonly log: Pick<Log, "expiry">;
+  readonly log: Pick<Log, "expiry" | "statePrefixes">;
   /** Its members throw `not_supported` without a store. */
   readonly semaphores: Pick<Semaphores, "server">;
   /** Announces to the members whether an attached process offers to lead here. */

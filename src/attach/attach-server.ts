@@ -7,7 +7,7 @@ import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { Family } from "../observe/families.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
-import type { Runtime } from "../runtime/runtime.ts";
+import type { CallOptions, Runtime } from "../runtime/runtime.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
@@ -16,6 +16,8 @@ import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
 import { MessageRelay } from "./message-relay.ts";
 import type { OutboxResponse } from "./outbox.ts";
+import { ProcessStateHandlers } from "./state-handlers.ts";
+import { StepRelay } from "./step-relay.ts";
 
 /** Lease of an attachment on a node without a store, in milliseconds. It equals the default lease of a cluster. */
 const NO_STORE_LEASE_MS = 5_000;
@@ -31,11 +33,12 @@ const NEW_MEMBER_MS = 5_000;
  * The node's side of `attach`: serves the calls of attached processes.
  *
  * `Attachments` has the processes and their leases. `Grants` passes the leadership and the shards to them, and the
- * `MessageRelay` the messages.
+ * `MessageRelay` the messages, also the steps of the `StepRelay`.
  */
 export class AttachServer {
   readonly grants: Grants;
   readonly relay: MessageRelay;
+  readonly steps: StepRelay;
   /** Failures of the tasks of all processes since the node's start. */
   readonly taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
   readonly #attachments: Attachments;
@@ -58,16 +61,34 @@ export class AttachServer {
     this.#attachments = attachments;
     this.grants = new Grants({ node, runtime, attachments });
     this.relay = new MessageRelay({ node, runtime, attachments, grants: this.grants });
+    this.steps = new StepRelay(this.relay, this.grants);
     node.observe((members) => {
       const list = members.map(memberToWire);
       for (const { outbox } of attachments.all()) outbox.sendMembers(list);
     });
   }
 
-  attach({ process }: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
+  /** Call it before `attach`. Reads the state prefixes again if the request names one that this node does not know yet. */
+  async learnPrefixes(
+    { stateHandlers }: wire.AttachRequest,
+    call: CallOptions = {},
+  ): Promise<void> {
+    const named = stateHandlers?.handlers ?? [];
+    if (named.length === 0) return;
+    const known = this.#statePrefixes();
+    if (named.every(({ prefix }) => known.includes(prefix))) return;
+    await this.node.log.statePrefixes.refresh(call);
+  }
+
+  attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
     if (this.#isStopping) throw stoppingError();
+    const named = request.stateHandlers?.handlers ?? [];
+    const stateHandlers = new ProcessStateHandlers(
+      named,
+      named.length > 0 ? this.#statePrefixes() : [],
+    );
     const { address, name, lockName, sharding, limits } = this.node.config;
-    const { id, leaseMs } = this.#attachments.add(process);
+    const { id, leaseMs } = this.#attachments.add(request.process, stateHandlers);
     const hasStore = this.node.election !== null;
     return {
       attachment: id,
@@ -78,7 +99,17 @@ export class AttachServer {
       shards: sharding?.shards ?? 0,
       shardLockPrefix: sharding === undefined ? "" : new ShardRowNames(lockName).shardPrefix,
       maxMessageBytes: limits?.maxMessageBytes ?? MAX_MESSAGE_BYTES,
+      ...(request.stateHandlers !== undefined && { runsSteps: true }),
     };
+  }
+
+  /** Throws `not_supported` if keys have no owners. */
+  #statePrefixes(): readonly string[] {
+    const { election, config, log } = this.node;
+    if (election !== null && config.sharding !== undefined) return log.statePrefixes.all();
+    const problem = "attach: handlers of states need keys with owners";
+    const fix = "start all nodes with a store and --shards, such as 251";
+    throw new HedgerowError("not_supported", `${problem}: ${fix}`);
   }
 
   renew(

@@ -2,6 +2,7 @@ import { HedgerowError } from "../errors.ts";
 import type { ProcessRoles, TaskFailures } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 import { Outbox } from "./outbox.ts";
+import type { ProcessStateHandlers } from "./state-handlers.ts";
 
 /** The work that a process offers. */
 export type Roles = Readonly<Omit<ProcessRoles, "$typeName" | "$unknown">>;
@@ -23,6 +24,7 @@ const NO_ROLES: Roles = {
 interface AttachmentOptions {
   readonly id: string;
   readonly process: string;
+  readonly stateHandlers: ProcessStateHandlers;
   readonly leaseMs: number;
   readonly clock: Clock;
   /** Called once, when the lease has run out. */
@@ -34,6 +36,7 @@ export class Attachment {
   readonly id: string;
   /** The name that the process has given itself. */
   readonly process: string;
+  readonly stateHandlers: ProcessStateHandlers;
   readonly leaseMs: number;
   readonly outbox: Outbox;
   /** By the node's clock, like all times here. */
@@ -48,6 +51,7 @@ export class Attachment {
   constructor(private readonly options: AttachmentOptions) {
     this.id = options.id;
     this.process = options.process;
+    this.stateHandlers = options.stateHandlers;
     this.leaseMs = options.leaseMs;
     this.outbox = new Outbox(options.clock);
     this.attachedAt = options.clock.now();

@@ -2,6 +2,7 @@ import { HedgerowError, usageError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { Attachment, type AttachmentEnd } from "./attachment.ts";
+import { ProcessStateHandlers } from "./state-handlers.ts";
 
 /** Maximum attachments of a node: a worker for each core of a large machine. Each renewal goes through all of them. */
 export const MAX_ATTACHMENTS = 256;
@@ -44,7 +45,7 @@ export class Attachments {
   }
 
   /** Throws `too_large` for a long name, and `overloaded`. */
-  add(process: string): Attachment {
+  add(process: string, stateHandlers = ProcessStateHandlers.NONE): Attachment {
     const { runtime, logger, address, incarnation, leaseMs } = this.options;
     if (Buffer.byteLength(process) > MAX_PROCESS_BYTES) {
       const problem = `the name of the process has over ${MAX_PROCESS_BYTES} bytes`;
@@ -55,8 +56,9 @@ export class Attachments {
       throw new HedgerowError("overloaded", `${problem}: attach once per process`);
     }
     const id = `${incarnation}.${runtime.random.id()}@${address}`;
+    const { clock } = runtime;
     const onExpired = () => this.#end(attachment, "expired");
-    const attachment = new Attachment({ id, process, leaseMs, clock: runtime.clock, onExpired });
+    const attachment = new Attachment({ id, process, stateHandlers, leaseMs, clock, onExpired });
     this.#live.set(id, attachment);
     logger.info("process attached", { process });
     return attachment;

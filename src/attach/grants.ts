@@ -147,6 +147,11 @@ export class Grants {
     return listedGrant(this.#shards, this.#shards?.claim(shard) ?? null);
   }
 
+  /** The process that is active for this node's keys; null if there is none. */
+  get activeOwner(): Attachment | null {
+    return this.#shards?.active ?? null;
+  }
+
   /** Resolves at the next change of `leaderGrant`, `shardGrant` or `isActive`. */
   changed(): Promise<void> {
     this.#change ??= Promise.withResolvers();
@@ -243,7 +248,11 @@ export class Grants {
   /** Warns once for each role if a standby would handle other messages than the active process. */
   #compareHandlers(role: RoleName, active: Attachment, able: readonly Attachment[]): void {
     const handler = HANDLERS[role];
-    const standby = able.find(({ roles }) => roles[handler] !== active.roles[handler]);
+    const { prefixes } = active.stateHandlers;
+    const differs = ({ roles, stateHandlers }: Attachment) =>
+      roles[handler] !== active.roles[handler] ||
+      (role === "owns" && !prefixes.every((prefix) => stateHandlers.has(prefix)));
+    const standby = able.find(differs);
     if (standby === undefined || this.#warned.has(role)) return;
     this.#warned.add(role);
     const what = role === "leads" ? "the leadership" : "keys";

@@ -15,7 +15,7 @@ import type { Attachment } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
 import type { Grants, ListedGrant } from "./grants.ts";
 import { HandlerFailures } from "./handler-failures.ts";
-import type { DeliveryOutcome, OutgoingMessage } from "./outbox.ts";
+import type { DeliveryOutcome, DeliveryReply, OutgoingMessage } from "./outbox.ts";
 
 /** Share of its timeout for which a message waits for a process. Its sender then still gets the cause in time. */
 const MAX_WAIT_SHARE = 0.9;
@@ -38,12 +38,15 @@ interface MessageRelayOptions {
   readonly grants: Grants;
 }
 
+type WireStep = NonNullable<OutgoingMessage["fields"]["step"]>;
+
 /** How messages of one kind find their process. */
 interface Destination {
   /** Name of the sender's call, and of the process's handler, in errors. */
   readonly what: "send" | "sendToOwner";
   readonly handler: string;
-  readonly role: "handlesSend" | "handlesKey";
+  /** Whether the process has the message's handler. */
+  handles(attachment: Attachment, message: OutgoingMessage): boolean;
   /** Counts the messages that a process has. A shard's claim counts those of its keys by itself. */
   readonly deliveries?: CallGate | undefined;
   /** The grant to deliver under; null if no process uses one. Throws if this node has lost the claim. */
@@ -64,6 +67,7 @@ export class MessageRelay {
   readonly handlerFailures: HandlerFailures;
   readonly #toLeader: Destination;
   readonly #toOwner: Destination;
+  readonly #toStateHandler: Destination;
   readonly #inProgress = new CallGate();
   /** Functions that continue the messages that wait for a process. */
   readonly #waiters = new Set<() => void>();
@@ -78,7 +82,7 @@ export class MessageRelay {
     this.#toLeader = {
       what: "send",
       handler: "onSend",
-      role: "handlesSend",
+      handles: ({ roles }) => roles.handlesSend,
       deliveries: grants.leadership?.deliveries,
       grant() {
         if (node.election?.isLeader !== true) throw notLeaderError("send: this node does not lead");
@@ -89,24 +93,40 @@ export class MessageRelay {
     this.#toOwner = {
       what: "sendToOwner",
       handler: "onKey",
-      role: "handlesKey",
+      handles: ({ roles }) => roles.handlesKey,
       // The loss of the shard aborts the message's signal.
       grant: ({ fields }) => grants.shardGrant(fields.shard ?? 0),
       refusedError: () =>
         new HedgerowError("moved", "sendToOwner: the attached process does not own the key"),
     };
+    this.#toStateHandler = {
+      ...this.#toOwner,
+      handler: "keyStates for the key's prefix",
+      handles: ({ stateHandlers }, { fields: { step } }) =>
+        step?.isAlarm === true
+          ? stateHandlers.alarmTimeoutMs(step.prefix ?? "") !== null
+          : stateHandlers.has(step?.prefix ?? ""),
+    };
   }
 
-  onSend(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
-    return this.#relay(this.#toLeader, this.#messageOf(DeliveryKind.SEND, data, context));
+  async onSend(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
+    const message = this.#messageOf(DeliveryKind.SEND, data, context);
+    return (await this.#relay(this.#toLeader, message)).value;
   }
 
-  onKey(data: Uint8Array, context: MessageContext & OwnedKey): Promise<Uint8Array> {
-    const message = this.#messageOf(DeliveryKind.KEY, data, context);
-    const { key } = context;
-    const shard = this.options.node.owners.keyShards.shardOf(key);
-    Object.assign(message.fields, { key, shard, callers: currentCallersField() });
-    return this.#relay(this.#toOwner, message);
+  async onKey(data: Uint8Array, context: MessageContext & OwnedKey): Promise<Uint8Array> {
+    return (await this.#relay(this.#toOwner, this.#keyMessageOf(data, context))).value;
+  }
+
+  /** Like `onKey`, for the process's handler of states. */
+  deliverStep(
+    data: Uint8Array,
+    context: MessageContext & OwnedKey,
+    step: WireStep,
+  ): Promise<DeliveryReply> {
+    const message = this.#keyMessageOf(data, context);
+    Object.assign(message.fields, { step });
+    return this.#relay(this.#toStateHandler, message);
   }
 
   /** Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. */
@@ -137,6 +157,14 @@ export class MessageRelay {
     return this.#inProgress.drained(this.options.runtime.clock, boundMs);
   }
 
+  #keyMessageOf(data: Uint8Array, context: MessageContext & OwnedKey): OutgoingMessage {
+    const message = this.#messageOf(DeliveryKind.KEY, data, context);
+    const { key } = context;
+    const shard = this.options.node.owners.keyShards.shardOf(key);
+    Object.assign(message.fields, { key, shard, callers: currentCallersField() });
+    return message;
+  }
+
   #messageOf(kind: DeliveryKind, data: Uint8Array, context: MessageContext): OutgoingMessage {
     const { clock, random } = this.options.runtime;
     const { id, attempt, from, signal, timeoutMs } = context;
@@ -157,7 +185,7 @@ export class MessageRelay {
   }
 
   /** Delivers a message when a process can take it, and again if the process certainly never got it. Throws `RelayError`. */
-  async #relay(to: Destination, message: OutgoingMessage): Promise<Uint8Array> {
+  async #relay(to: Destination, message: OutgoingMessage): Promise<DeliveryReply> {
     const { clock } = this.options.runtime;
     const { deadline, signal } = message;
     const timeoutMs = deadline - clock.now();
@@ -175,6 +203,10 @@ export class MessageRelay {
         const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
+        // A process cancels its steps when it gives up its keys. They have changed nothing, so they may run again.
+        const isCanceledStep =
+          to === this.#toStateHandler && outcome.case === "failure" && !grant.attachment.roles.owns;
+        if (isCanceledStep) throw to.refusedError();
         if (outcome.case !== "undelivered")
           return this.#replyOf(to.what, message, grant.attachment, outcome);
       }
@@ -189,8 +221,8 @@ export class MessageRelay {
   #reachableGrant(to: Destination, message: OutgoingMessage): ListedGrant | null {
     const grant = to.grant(message);
     if (grant === null) return null;
-    const { roles, process, outbox } = grant.attachment;
-    if (roles[to.role]) return outbox.hasStream ? grant : null;
+    const { process, outbox } = grant.attachment;
+    if (to.handles(grant.attachment, message)) return outbox.hasStream ? grant : null;
     const { address } = this.options.node.config;
     const problem = `the process ${JSON.stringify(process)} on ${address} has no message handler`;
     throw new HedgerowError("no_handler", `${to.what}: ${problem}: attach it with ${to.handler}`);
@@ -264,7 +296,7 @@ export class MessageRelay {
     open.count--;
     open.bytes -= length;
     if (outcome.case !== "undelivered" && outcome.case !== "refused")
-      return this.#replyOf("broadcast", message, attachment, outcome);
+      return this.#replyOf("broadcast", message, attachment, outcome).value;
     outbox.reportGap();
     return null;
   }
@@ -272,14 +304,15 @@ export class MessageRelay {
   /** Throws `rejected`, `handler_failed` and `outcome_unknown`. */
   #replyOf(
     what: keyof typeof KINDS,
-    { signal }: OutgoingMessage,
+    { signal, fields }: OutgoingMessage,
     { process }: Attachment,
     outcome: Handled,
-  ): Uint8Array {
-    if (outcome.case === "reply") return outcome.value;
+  ): DeliveryReply {
+    if (outcome.case === "reply") return outcome;
     if (outcome.case !== "lost") {
       const thrown = outcome.case === "rejection" ? thrownOf(outcome.value) : outcome.value;
-      if (thrown instanceof Rejected && what !== "broadcast") throw rejectedError(thrown);
+      const canReject = what !== "broadcast" && fields.step?.isAlarm !== true;
+      if (thrown instanceof Rejected && canReject) throw rejectedError(thrown);
       const error =
         messageOf(thrown).slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
       // A handler that obeys its signal reports a failure, too.

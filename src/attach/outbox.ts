@@ -4,6 +4,7 @@ import type {
   DeliveryKind,
   DeliveryResult,
   DeliverySchema,
+  StepChange,
   WatchAttachmentRequest,
   WatchAttachmentResponseSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -16,7 +17,7 @@ const RESPONSE_BYTES = 256 * 1024;
 const OVERHEAD_BYTES = 256;
 /** Maximum timeout of a delivery in milliseconds. JavaScript's timers take no more. */
 const MAX_DELIVERY_TIMEOUT_MS = 2 ** 31 - 1;
-const EMPTY_REPLY: DeliveryOutcome = { case: "reply", value: new Uint8Array() };
+const EMPTY = new Uint8Array();
 
 type WireDelivery = MessageInitShape<typeof DeliverySchema>;
 export type OutboxResponse = MessageInitShape<typeof WatchAttachmentResponseSchema>;
@@ -33,9 +34,17 @@ export interface OutgoingMessage {
   readonly outlivesSender: boolean;
 }
 
+/** A process's reply. `change` counts only for a step. */
+export interface DeliveryReply {
+  readonly case: "reply";
+  readonly value: Uint8Array;
+  readonly change: StepChange | undefined;
+}
+
 /** The process's result, or: the process certainly never got the delivery; the process was lost and may have got it. */
 export type DeliveryOutcome =
-  | Exclude<DeliveryResult["result"], { case: undefined }>
+  | DeliveryReply
+  | Exclude<DeliveryResult["result"], { case: "reply" | undefined }>
   | { readonly case: "rejection"; readonly value: Rejection }
   | { readonly case: "undelivered" }
   | { readonly case: "lost" };
@@ -208,7 +217,7 @@ export class Outbox {
     let bytes = 0;
     for (const delivery of this.#unsent) {
       const { fields, deadline } = delivery.message;
-      bytes += fields.data.length + OVERHEAD_BYTES;
+      bytes += bytesOf(fields) + OVERHEAD_BYTES;
       if (bytes > RESPONSE_BYTES && taken.length > 0) break;
       this.#unsent.delete(delivery);
       const timeoutMs = Math.min(Math.max(1, Math.floor(deadline - now)), MAX_DELIVERY_TIMEOUT_MS);
@@ -229,8 +238,11 @@ export class Outbox {
     this.#wake();
   }
 
-  #countAbandoned({ fields: { kind, data } }: OutgoingMessage, sign: 1 | -1): void {
-    this.#abandonedBytes.set(kind, this.abandonedBytes(kind) + sign * data.length);
+  #countAbandoned({ fields }: OutgoingMessage, sign: 1 | -1): void {
+    this.#abandonedBytes.set(
+      fields.kind,
+      this.abandonedBytes(fields.kind) + sign * bytesOf(fields),
+    );
   }
 
   /** Ends the deliveries that the process has not received. Their messages may then go to another process. */
@@ -253,9 +265,15 @@ export class Outbox {
   }
 }
 
-function outcomeOf({ result, rejection }: DeliveryResult): DeliveryOutcome {
+/** Counts a state's characters, which is close enough for batches and limits. */
+function bytesOf({ data, step }: OutgoingMessage["fields"]): number {
+  return data.length + (step?.state?.length ?? 0);
+}
+
+function outcomeOf({ result, rejection, change }: DeliveryResult): DeliveryOutcome {
   if (rejection !== undefined) return { case: "rejection", value: rejection };
-  return result.case === undefined ? EMPTY_REPLY : result;
+  if (result.case === "failure" || result.case === "refused") return result;
+  return { case: "reply", value: result.value ?? EMPTY, change };
 }
 
 function noNotices(): Notices {

@@ -1,5 +1,6 @@
 import type { MembersChange, PeerStateName, SharderOptions } from "../api/members.ts";
 import type { KeyHandler } from "../api/owners.ts";
+import type { StepRunner } from "../api/step-runner.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Retention } from "../keys/options.ts";
 import type { GossipTiming } from "../members/timing.ts";
@@ -65,6 +66,8 @@ export interface NodeConfig extends Handlers {
   /** State prefixes that the node adds to the cluster's at its start. Needs `sharding`. */
   readonly statePrefixes?: readonly string[] | undefined;
   readonly onKey?: KeyHandler | undefined;
+  /** The handlers of states, of the library or behind `--on-key`. Attached processes replace them. */
+  readonly stepRunner?: StepRunner | undefined;
   readonly route?: Route | undefined;
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
   readonly onEphemeralLost?: (() => unknown) | undefined;

@@ -2,11 +2,14 @@ import type { Handler, HandlerContext } from "../api/handlers.ts";
 import type { Bytes, MessageContext } from "../api/messages.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import type { OwnedKey } from "../api/owners.ts";
+import type { StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { RelayError } from "../messaging/relay-error.ts";
 import { addNode } from "../portable/handler-node.ts";
+import { KeyStateRunner } from "../portable/run-step.ts";
+import { noStateHandlerError } from "../states/step-errors.ts";
 import type { NodeConfig } from "./config.ts";
 import type { Core } from "./core.ts";
 import type { HedgerowOptions } from "./options/options.ts";
@@ -24,17 +27,19 @@ interface StartedNode {
  * fence to that of `onSend`. A message that arrives during the start waits for its end, since only then the node exists.
  */
 export class ProgramHandlers implements Disposable {
-  readonly handlers: Required<Pick<NodeConfig, HandlerName>>;
+  readonly handlers: Required<Pick<NodeConfig, HandlerName | "stepRunner">>;
   #started: StartedNode | null = null;
   readonly #startEnded = Promise.withResolvers<void>();
 
-  constructor({ onSend, onBroadcast, onKey }: Pick<HedgerowOptions, HandlerName>) {
+  constructor(options: Pick<HedgerowOptions, HandlerName | "keyStates">) {
+    const { onSend, onBroadcast, onKey, keyStates } = options;
     this.handlers = {
       onSend:
         onSend &&
         this.#withNode((data, context) => onSend(data, Object.assign(context, this.#fence()))),
       onBroadcast: onBroadcast && this.#withNode(onBroadcast),
       onKey: onKey && this.#withNode<MessageContext & OwnedKey>(onKey),
+      stepRunner: keyStates && this.#stepRunnerOf(keyStates),
     };
   }
 
@@ -57,6 +62,21 @@ export class ProgramHandlers implements Disposable {
       this.#started === null
         ? this.#startEnded.promise.then(() => run(data, context))
         : run(data, context);
+  }
+
+  #stepRunnerOf(keyStates: NonNullable<HedgerowOptions["keyStates"]>): StepRunner {
+    const runner = new KeyStateRunner("keyStates", keyStates, () => this.#requireStarted().node);
+    const { prefixes } = runner;
+    return {
+      prefixes,
+      alarmTimeoutMs: (prefix) => runner.alarmTimeoutMs(prefix),
+      run: async (request, context) => {
+        if (this.#started === null) await this.#startEnded.promise;
+        const { address } = this.#requireStarted().node;
+        if (prefixes.includes(request.prefix)) return await runner.run(request, context);
+        throw new RelayError(noStateHandlerError(address, request.prefix));
+      },
+    };
   }
 
   #requireStarted(): StartedNode {

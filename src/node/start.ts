@@ -56,7 +56,7 @@ export interface NodeParts {
 }
 
 /** Options that only `hedgerow serve` sets. */
-export type ServeOptions = Pick<NodeConfig, "demoHandlers"> &
+export type ServeOptions = Pick<NodeConfig, "demoHandlers" | "stepRunner"> &
   Pick<NodeDependencies, "createAttachServer">;
 
 interface StartOptions extends CheckedOptions, ServeOptions {
@@ -162,6 +162,7 @@ async function startParts(
     ...known,
     ...settings,
     ...handlers,
+    stepRunner: checked.stepRunner ?? handlers.stepRunner,
     name: checked.name ?? address,
     protections: PROTECTIONS,
     onLeaderChange: (leads) => {

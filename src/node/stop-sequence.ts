@@ -17,6 +17,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { Schedules } from "../schedules/schedules.ts";
 import type { Semaphores } from "../semaphore/semaphores.ts";
 import type { Spill } from "../spill/spill.ts";
+import type { KeySteps } from "../states/key-steps.ts";
 import type { Topics } from "../topics/topics.ts";
 import type { NodeTasks } from "./node-tasks.ts";
 
@@ -35,6 +36,8 @@ export interface StoppedParts {
   readonly election: Election | null;
   /** null if keys have no owners. */
   readonly owners: Owners | null;
+  /** null if keys have no owners. */
+  readonly keySteps: KeySteps | null;
   /** null: no process may attach. */
   readonly attachServer: AttachServer | null;
   readonly schedules: Schedules;
@@ -178,6 +181,9 @@ export class StopSequence {
     steps.defer(() => joining.stop());
     steps.defer(() => spill.stop());
     steps.defer(() => this.#finishNotices());
+    // No call waits for the commit of an alarm, or of a message whose sender has left.
+    const { keySteps } = this.parts;
+    if (keySteps !== null) steps.defer(() => keySteps.commitsEnded());
     await this.resign();
   }
 

@@ -8,7 +8,7 @@ import { type PeerRoute, serve } from "../rpc/port.ts";
 import type { Fence, Store } from "../store/ports.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { agreeOnSharding } from "./cluster-sharding.ts";
-import { KeyMessages } from "./key-messages.ts";
+import { KeyMessages, type StepHandler } from "./key-messages.ts";
 import { ShardHolder } from "./shard-holder.ts";
 import type { Participant } from "./participants.ts";
 import { KeyShards, ShardPlacement } from "./shard-placement.ts";
@@ -28,6 +28,8 @@ interface OwnersOptions
   readonly reached: () => Iterable<string>;
   readonly isPassive?: ((address: string) => boolean) | undefined;
   readonly onKey: KeyHandler | undefined;
+  /** See KeyMessagesOptions. */
+  readonly stepHandlerOf?: ((key: string) => StepHandler | undefined) | undefined;
   readonly maxMessageBytes?: number | undefined;
   readonly maxCalls?: number | undefined;
   /** Called when the cluster's shards differ from this node's. */
@@ -101,6 +103,7 @@ export class Owners {
       peers,
       shutdown,
       onKey: options.onKey,
+      stepHandlerOf: options.stepHandlerOf,
       maxMessageBytes: options.maxMessageBytes,
       maxCalls: options.maxCalls,
       shardHolder,

@@ -5,6 +5,9 @@ import type { ShardToken } from "../store/shard-ports.ts";
 /** Milliseconds that work may continue after its claim has ended. */
 export const WORK_GRACE_MS = 1_000;
 
+/** `handed-over`: in a planned move or a stop. `lost`: in any other way. */
+export type ClaimEnd = "handed-over" | "lost";
+
 /** This node's claim to a shard, from the take to the loss, with the work for the shard's keys. */
 export class ShardClaim implements ShardToken {
   readonly #end = new AbortController();
@@ -13,6 +16,7 @@ export class ShardClaim implements ShardToken {
   #drains = 0;
   #granted: Promise<void> | null = null;
   #endedAt = Number.POSITIVE_INFINITY;
+  #endedBy: ClaimEnd | null = null;
 
   /** `expire` ends the claim if its lease is over. Each read of the signal calls it. */
   constructor(
@@ -26,6 +30,11 @@ export class ShardClaim implements ShardToken {
   /** Aborts when the claim is lost or released. */
   get signal(): AbortSignal {
     return this.#end.signal;
+  }
+
+  /** null while the claim lasts. */
+  get endedBy(): ClaimEnd | null {
+    return this.#endedBy;
   }
 
   /** Resolves when no attached process counts on this claim any more; null if none does. */
@@ -90,9 +99,10 @@ export class ShardClaim implements ShardToken {
   }
 
   /** Ends the claim. Its work should end soon. */
-  end(now: number): void {
+  end(now: number, by: ClaimEnd = "lost"): void {
     if (this.#endedAt < Infinity) return;
     this.#endedAt = now;
+    this.#endedBy = by;
     this.#end.abort(new HedgerowError("moved", "this node no longer owns the key"));
   }
 }

@@ -12,7 +12,7 @@ import {
 } from "./participants.ts";
 import type { ShardPlacement } from "./shard-placement.ts";
 import { Reachability } from "./reachability.ts";
-import { WORK_GRACE_MS, ShardClaim } from "./shard-claim.ts";
+import { type ClaimEnd, WORK_GRACE_MS, ShardClaim } from "./shard-claim.ts";
 
 /** Milliseconds between checks for shards that this node should hold, but does not. */
 const CHECK_EVERY_MS = 1_000;
@@ -228,7 +228,8 @@ export class ShardHolder {
     using drains = new DisposableStack();
     if (this.#self.grants) await this.#drain(shards.filter(isGiven), drains);
     const given = shards.filter(isGiven);
-    this.#endClaims(given.map(({ shard }) => shard).filter((each) => this.#ownership.drop(each)));
+    const dropped = given.map(({ shard }) => shard).filter((each) => this.#ownership.drop(each));
+    this.#endClaims(dropped, "handed-over");
     // A row has the token of this node's last claim, if that claim is newer than the other node's request.
     const released = (await this.#idleShards(given)).map(({ shard, token }) => ({
       shard,
@@ -311,11 +312,11 @@ export class ShardHolder {
     this.#schedule();
   }
 
-  #endClaims(shards: readonly number[]): void {
+  #endClaims(shards: readonly number[], by: ClaimEnd = "lost"): void {
     this.#moved.lost += shards.length;
     const claims = shards.flatMap((shard) => this.#claims.get(shard) ?? []);
     const now = this.options.runtime.clock.now();
-    for (const claim of claims) claim.end(now);
+    for (const claim of claims) claim.end(now, this.#stopping ? "handed-over" : by);
     if (claims.length === 0) return;
     this.#signalChange();
     this.options.onLost?.(claims);

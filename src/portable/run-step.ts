@@ -14,9 +14,9 @@ import { replyBytesOf } from "./reply-bytes.ts";
 import { StateJson } from "./state-json.ts";
 
 /** Maximum delay of an alarm: 100 years of 365 days. It keeps each time within the range of a timestamp. */
-const MAX_ALARM_DELAY_MS = 100 * 365 * 86_400_000;
+export const MAX_ALARM_DELAY_MS = 100 * 365 * 86_400_000;
 /** Maximum of `alarmTimeoutMs`: the longest delay of a timer. */
-const MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
+export const MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 
 const FIELDS: readonly string[] = ["initial", "onMessage", "onAlarm", "alarmTimeoutMs"];
 

@@ -3,7 +3,7 @@ import { exceeds } from "../limits.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 
 /** Maximum bytes of a state's JSON, which travels with each message. */
-const MAX_STATE_BYTES = 64 * 1024;
+export const MAX_STATE_BYTES = 64 * 1024;
 /** Maximum characters of a field's path in an error. The keys of a map may be long. */
 const MAX_PATH_CHARACTERS = 100;
 

@@ -19,7 +19,11 @@ const ATTACHMENT_HEARTBEAT_MS = 1_000;
 /** Handlers for the unary calls of attached processes. */
 export function attachmentRoutes(node: HedgerowNode, parts: ClientParts): PeerRoute[] {
   return [
-    serve(method.attach, async (request) => serverOf(parts).attach(request)),
+    serve(method.attach, async (request, call) => {
+      const server = serverOf(parts);
+      await server.learnPrefixes(request, call);
+      return server.attach(request);
+    }),
     serve(method.renewAttachment, async (request) => serverOf(parts).renew(request)),
     serve(method.finishDeliveries, async (request) => {
       serverOf(parts).finish(request);

@@ -3,9 +3,11 @@ import * as z from "zod/mini";
 import en from "zod/v4/locales/en.js";
 import type { MembersChange, SharderChoice } from "../../api/members.ts";
 import type { Handler, HandlerContext, KeyContext, SendContext } from "../../api/handlers.ts";
+import type { KeyStates } from "../../api/key-states.ts";
 import type { StreamHandler } from "../../api/messages.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { messageOf, usageError } from "../../errors.ts";
+import { statePrefixesProblem } from "../../keys/state-prefixes/prefix-checks.ts";
 import type { Retention } from "../../keys/options.ts";
 import { GOSSIP_PROFILES, type GossipTiming } from "../../members/timing.ts";
 import { stderrLogger } from "../../observe/format.ts";
@@ -13,6 +15,7 @@ import type { Logger } from "../../observe/logger.ts";
 import { checkShards, type PlacementName, type Sharding } from "../../owners/sharding.ts";
 import { type MemoryNetwork, ProcessNetwork } from "../../peers/memory-network.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../peers/link/limits.ts";
+import { checkKeyStates } from "../../portable/run-step.ts";
 import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
 import { NO_STORE } from "../../store/open.ts";
@@ -238,6 +241,12 @@ export interface HedgerowOptions {
    * has ended, even if its sender has left.
    */
   readonly onKey?: Handler<KeyContext<HedgerowNode>> | undefined;
+  /**
+   * Handlers for keys with a state and an alarm, by the prefix of their keys, as in `{ "games/": keyState(…) }`. The node
+   * adds these prefixes as `statePrefixes` does, and their keys never reach `onKey`. The same on all nodes that own keys.
+   * Needs `shards`.
+   */
+  readonly keyStates?: KeyStates<HedgerowNode> | undefined;
   /** Called once per change, also when the lease expires and when the node stops. */
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
   readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
@@ -483,6 +492,7 @@ const schema = z.strictObject({
   onSend: handler<"onSend">(),
   onBroadcast: handler<"onBroadcast">(),
   onKey: handler<"onKey">(),
+  keyStates: z.optional(z.custom<KeyStates<HedgerowNode>>()), // see `statePrefixesOf`
   onStream: handler<"onStream">(),
   onStreamBroadcast: handler<"onStreamBroadcast">(),
   onLeaderChange: handler<"onLeaderChange">(),
@@ -516,7 +526,7 @@ export function checkOptions(options: HedgerowOptions) {
   }
   const { data } = parsed;
   if (data.hedgePeers) checkHedgePeers(data);
-  checkStatePrefixes(data);
+  const statePrefixes = statePrefixesOf(data);
   const { sharder, maxMessage: maxMessageBytes, maxStreams, syncInterval: syncIntervalMs } = data;
   return {
     ...data,
@@ -535,6 +545,7 @@ export function checkOptions(options: HedgerowOptions) {
     },
     limits: { ...DEFAULT_STREAM_LIMITS, maxMessageBytes, maxStreams },
     sharding: shardingOf(data),
+    statePrefixes,
     sharder: typeof sharder === "string" ? { algorithm: sharder } : sharder,
     tls: tlsOf(data),
     ...(data.passive && passiveOptions(options)),
@@ -570,16 +581,24 @@ function passiveOptions(given: HedgerowOptions) {
   return { ...PASSIVE_HANDLERS, state: "viewer" as const };
 }
 
-/** Throws `invalid_argument` for state prefixes on a node that cannot keep states. */
-function checkStatePrefixes({ statePrefixes, shards, logTable }: GivenOptions): void {
-  if (statePrefixes.length === 0) return;
-  const option = "statePrefixes (--state-prefix)";
+/** The prefixes of `statePrefixes` and `keyStates`. Throws `invalid_argument`, also if the node cannot keep states. */
+function statePrefixesOf(given: GivenOptions): readonly string[] {
+  const { keyStates, statePrefixes, shards, logTable, passive } = given;
+  if (keyStates !== undefined) checkKeyStates("keyStates", keyStates);
+  const handled = Object.keys(keyStates ?? {});
+  const prefixes = [...new Set([...statePrefixes, ...handled])];
+  if (prefixes.length === 0) return prefixes;
+  if (passive && handled.length > 0) throw passiveError("keyStates");
+  const option = handled.length > 0 ? "keyStates" : "statePrefixes (--state-prefix)";
+  const problem = statePrefixesProblem(prefixes);
+  if (problem !== null) throw usageError(`${option}: ${problem}`);
   if (shards === null)
     throw usageError(
       `${option}: keys have no owners: give all nodes shards (--shards), such as 251`,
     );
   if (logTable === null)
     throw usageError(`${option}: states are kept in the log table, and there is none: name one`);
+  return prefixes;
 }
 
 /** Throws `invalid_argument` for an invalid number of shards, and for options that need `shards` without it. */

@@ -1,0 +1,40 @@
+import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
+import { HedgerowError, usageError } from "../errors.ts";
+import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
+import { MAX_ALARM_TIMEOUT_MS } from "../portable/run-step.ts";
+
+/** A process's handlers of states, as it has named them in `Attach`. */
+export class ProcessStateHandlers {
+  static readonly NONE = new ProcessStateHandlers([], []);
+  /** Sorted. */
+  readonly prefixes: readonly string[];
+  /** By prefix; null: the handler takes no alarms. */
+  readonly #alarmTimeoutsMs = new Map<string, number | null>();
+
+  /** Throws `invalid_argument`, and `not_found` for a prefix that `statePrefixes` lacks. */
+  constructor(handlers: readonly StateHandler[], statePrefixes: readonly string[]) {
+    for (const { prefix, handlesAlarm, alarmTimeoutMs } of handlers) {
+      checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
+      const name = JSON.stringify(prefix);
+      if (this.has(prefix))
+        throw usageError(`attach: ${name} has two handlers of states: give one`);
+      if (!statePrefixes.includes(prefix)) {
+        const fix = "start the nodes with --state-prefix, or run `hedgerow states add`";
+        throw new HedgerowError("not_found", `attach: ${name} is no state prefix: ${fix}`);
+      }
+      const timeoutMs = Math.min(alarmTimeoutMs || DEFAULT_ALARM_TIMEOUT_MS, MAX_ALARM_TIMEOUT_MS);
+      this.#alarmTimeoutsMs.set(prefix, handlesAlarm ? timeoutMs : null);
+    }
+    this.prefixes = [...this.#alarmTimeoutsMs.keys()].sort();
+  }
+
+  has(prefix: string): boolean {
+    return this.#alarmTimeoutsMs.has(prefix);
+  }
+
+  /** null if no handler takes the prefix's alarms. */
+  alarmTimeoutMs(prefix: string): number | null {
+    return this.#alarmTimeoutsMs.get(prefix) ?? null;
+  }
+}

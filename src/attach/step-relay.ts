@@ -1,0 +1,39 @@
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import type { MessageContext } from "../api/messages.ts";
+import type { OwnedKey } from "../api/owners.ts";
+import type { StepOutcome, StepRequest, StepRunner } from "../api/step-runner.ts";
+import { HedgerowError } from "../errors.ts";
+import type { Grants } from "./grants.ts";
+import type { MessageRelay } from "./message-relay.ts";
+
+const NO_MESSAGE = new Uint8Array();
+
+/** The node's `StepRunner` with `--attach`: a step is a delivery to the process that owns the node's keys. */
+export class StepRelay implements StepRunner {
+  constructor(
+    private readonly relay: Pick<MessageRelay, "deliverStep">,
+    private readonly grants: Pick<Grants, "activeOwner">,
+  ) {}
+
+  get prefixes(): readonly string[] | undefined {
+    return this.grants.activeOwner?.stateHandlers.prefixes;
+  }
+
+  alarmTimeoutMs(prefix: string): number | null {
+    const owner = this.grants.activeOwner;
+    return owner?.outbox.hasStream === true ? owner.stateHandlers.alarmTimeoutMs(prefix) : null;
+  }
+
+  async run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome> {
+    const { prefix, state, data, alarmAt } = request;
+    const { value: reply, change } = await this.relay.deliverStep(data ?? NO_MESSAGE, context, {
+      prefix,
+      isAlarm: data === null,
+      ...(state !== null && { state }),
+      ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),
+    });
+    if (change !== undefined) return { ...change, reply };
+    const problem = "the attached process has replied to a step without a change";
+    throw new HedgerowError("handler_failed", `${problem}: give one, even if it is empty`);
+  }
+}

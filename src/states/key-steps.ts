@@ -1,0 +1,160 @@
+import type { StepRunner } from "../api/step-runner.ts";
+import { HedgerowError } from "../errors.ts";
+import type { Log } from "../keys/log.ts";
+import { parseToken } from "../lease/row-name.ts";
+import { checkText, MAX_KEY_BYTES } from "../limits.ts";
+import { RelayError } from "../messaging/relay-error.ts";
+import type { StepHandler, StepMessage } from "../owners/key-messages.ts";
+import type { Owners } from "../owners/owners.ts";
+import type { AbandonedHandlersOptions } from "../portable/abandoned-handlers.ts";
+import { sleep } from "../runtime/operation.ts";
+import { AlarmAttempts, type RingResult } from "./alarm-attempts.ts";
+import { MessageSteps } from "./message-steps.ts";
+import { noStateHandlerError } from "./step-errors.ts";
+import type { StepMetrics } from "./step-metrics.ts";
+import { ALARM_ROWS } from "./stored-alarm.ts";
+import { StoredKeys } from "./stored-keys.ts";
+
+export type { RingResult } from "./alarm-attempts.ts";
+
+/** Maximum bytes of a key with a state. The key of its alarm is longer. */
+const MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;
+/** Milliseconds for which an alarm waits for its key's turn. The leader's next notice waits again. */
+const TURN_TIMEOUT_MS = 30_000;
+/** Pause after an attempt that was taken back, in milliseconds. The restored alarm causes the next notice at once. */
+const TAKEN_BACK_PAUSE_MS = 1_000;
+
+export interface KeyStepsOptions extends AbandonedHandlersOptions {
+  /** This node's address. */
+  readonly self: string;
+  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
+  readonly owners: Pick<Owners, "messages" | "invalidate">;
+  /** Undefined: this node has no handlers of states. */
+  readonly runner: StepRunner | undefined;
+  readonly metrics: StepMetrics;
+  /** false only in controls. See StoredKeysOptions. */
+  readonly protections: boolean;
+}
+
+export interface RingOptions {
+  /** Whether the alarm rings before its time. Only for nodes of tests. Default false. */
+  readonly force?: boolean | undefined;
+}
+
+/**
+ * The owner's side of keys with a state and an alarm.
+ *
+ * `MessageSteps` and `AlarmAttempts` run the steps, each in its key's turn. `StoredKeys` loads and commits for both, and
+ * the `StepRunner` calls the user's handler.
+ */
+export class KeySteps {
+  readonly #keys: StoredKeys;
+  readonly #messages: MessageSteps;
+  readonly #alarms: AlarmAttempts;
+  /** The calls of `ring` that are in progress, by key. */
+  readonly #rings = new Map<string, Promise<RingResult>>();
+
+  constructor(private readonly options: KeyStepsOptions) {
+    const { runtime, log, owners, protections, self, runner = missingRunner(self) } = options;
+    const { clock } = runtime;
+    this.#keys = new StoredKeys({
+      clock,
+      log,
+      protections,
+      replaceToken: ({ name, token }) =>
+        owners.invalidate({ name, token: parseToken("token", token) }),
+    });
+    const shared = { ...options, clock, keys: this.#keys, runner };
+    this.#messages = new MessageSteps(shared);
+    this.#alarms = new AlarmAttempts(shared);
+  }
+
+  /** The handler of a key's messages; undefined if they go to the plain `onKey`. Needs no I/O. */
+  handlerOf(key: string): StepHandler | undefined {
+    const { log, runner } = this.options;
+    const hasState =
+      log.statePrefixes.prefixOf(key) !== null ||
+      runner?.prefixes?.some((prefix) => key.startsWith(prefix)) === true;
+    return hasState ? this.#handle : undefined;
+  }
+
+  /**
+   * Takes the key's turn, decides by the stored alarm, and runs at most one attempt. A call for a key in progress joins
+   * the earlier one, whatever its `knownTimestamp`: the timestamp of a version of the alarm's row.
+   *
+   * Throws `moved` if this node does not own the key, `timeout` or `handler_failed` if a handler keeps the key's turn, and
+   * the errors of the store.
+   */
+  ring(
+    key: string,
+    knownTimestamp: number,
+    { force = false }: RingOptions = {},
+  ): Promise<RingResult> {
+    const running = this.#rings.get(key);
+    if (running === undefined) {
+      const ring = this.#ring(key, knownTimestamp, force).finally(() => this.#rings.delete(key));
+      this.#rings.set(key, ring);
+      return ring;
+    }
+    if (!force) return running;
+    return running.then((result) =>
+      result.kind === "ran" || result.kind === "failed" ? result : this.ring(key, 0, { force }),
+    );
+  }
+
+  /** Resolves when no commit of a step is in progress, or after 2 s. */
+  commitsEnded(): Promise<void> {
+    return this.#keys.commitsEnded();
+  }
+
+  readonly #handle = async (message: StepMessage): Promise<Uint8Array> => {
+    const { key } = message.context;
+    try {
+      const prefix =
+        this.options.log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
+      if (prefix === null) throw noPrefixError(key);
+      checkText("a key with a state", key, MAX_STATE_KEY_BYTES);
+      return await this.#messages.handle(prefix, message);
+    } catch (error) {
+      throw new RelayError(HedgerowError.from(error));
+    }
+  };
+
+  async #ring(key: string, knownTimestamp: number, force: boolean): Promise<RingResult> {
+    const { runtime, log, owners, shutdown } = this.options;
+    const prefix = log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
+    if (prefix === null) return { kind: "no_alarm" };
+    let pauseMs = 0;
+    const turn = await owners.messages.takeTurn(key, "onAlarm", TURN_TIMEOUT_MS);
+    try {
+      const cue = { prefix, knownTimestamp, force };
+      return await this.#alarms.ring(turn, cue, () => (pauseMs = TAKEN_BACK_PAUSE_MS));
+    } finally {
+      turn.release();
+      // The next owner need not wait.
+      const isOwned = turn.owned.heldForMs > 0;
+      if (pauseMs > 0 && isOwned && !force) await sleep(runtime.clock, pauseMs, shutdown);
+    }
+  }
+
+  /** Reads the prefixes again, since one may be newer than this node's list. Throws the store's errors. */
+  async #readPrefixOf(key: string): Promise<string | null> {
+    const { log, shutdown } = this.options;
+    await log.statePrefixes.refresh({ signal: shutdown });
+    return log.statePrefixes.prefixOf(key);
+  }
+}
+
+/** The runner of a node without handlers of states. */
+function missingRunner(self: string): StepRunner {
+  return {
+    alarmTimeoutMs: () => null,
+    run: ({ prefix }) => Promise.reject(new RelayError(noStateHandlerError(self, prefix))),
+  };
+}
+
+function noPrefixError(key: string): HedgerowError {
+  const problem = `${JSON.stringify(key)} has a handler of states, but its state prefix was removed`;
+  const fix = "add the prefix with `hedgerow states add`, or remove the handler";
+  return new HedgerowError("no_handler", `sendToOwner: ${problem}: ${fix}`);
+}

@@ -1,0 +1,102 @@
+import type { StepOutcome, StepRunner } from "../api/step-runner.ts";
+import { HedgerowError, isRejected, rejectedError } from "../errors.ts";
+import { checkBytes } from "../limits.ts";
+import { handlerFailedError } from "../messaging/handler-runner.ts";
+import type { StepMessage } from "../owners/key-messages.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { keyChangeOf, stateForStep } from "./key-change.ts";
+import { directWriteError, isRelayed, keyMovedError, noResultError } from "./step-errors.ts";
+import type { StepEnd, StepMetrics } from "./step-metrics.ts";
+import type { StoredKey, StoredKeys } from "./stored-keys.ts";
+
+export interface MessageStepsOptions {
+  readonly clock: Clock;
+  readonly keys: StoredKeys;
+  readonly runner: StepRunner;
+  readonly metrics: StepMetrics;
+}
+
+/** The reply of a step, or the error of its rejection. */
+type Verdict = Uint8Array | HedgerowError;
+
+/** Runs the step of a message: loads the key, calls the handler, commits, and only then replies. */
+export class MessageSteps {
+  constructor(private readonly options: MessageStepsOptions) {}
+
+  /** Returns the reply. Throws the error for the sender. The caller has the key's turn. */
+  async handle(prefix: string, message: StepMessage): Promise<Uint8Array> {
+    const { keys, metrics } = this.options;
+    const { context, arrivedAt } = message;
+    let verdict: Verdict | null;
+    try {
+      const cached = keys.cached(context);
+      verdict = cached && (await this.#step(prefix, message, cached, arrivedAt));
+      verdict ??= await this.#step(prefix, message, await keys.load(context), -Infinity);
+    } catch (error) {
+      keys.forget(context.key);
+      metrics.messages[endOf(error, context.signal)]++;
+      throw error;
+    }
+    if (verdict instanceof Uint8Array) return verdict;
+    throw verdict ?? directWriteError(context.key);
+  }
+
+  /** Returns null if another writer has replaced `stored`. Without a commit, it must be current after `since`. */
+  async #step(
+    prefix: string,
+    message: StepMessage,
+    stored: StoredKey,
+    since: number,
+  ): Promise<Verdict | null> {
+    const { clock, keys, metrics } = this.options;
+    const { context, maxReplyBytes } = message;
+    const outcome = await this.#callHandler(prefix, message, stored);
+    let end: StepEnd;
+    if (outcome instanceof HedgerowError) {
+      end = (await keys.isCurrentAfter(context, stored, since)) ? "rejected" : "discarded";
+    } else {
+      checkBytes("reply", outcome.reply, maxReplyBytes);
+      const change = keyChangeOf(context.key, stored, outcome, clock.wallMicros() / 1e3);
+      if (change !== null)
+        end = (await keys.commit(context, stored, change)) ? "stored" : "discarded";
+      else end = (await keys.isCurrentAfter(context, stored, since)) ? "unchanged" : "discarded";
+    }
+    metrics.messages[end]++;
+    if (end === "discarded") return null;
+    return outcome instanceof HedgerowError ? outcome : outcome.reply;
+  }
+
+  /** Returns the handler's outcome, or the error of its rejection. Throws if it has failed, or its signal has aborted. */
+  async #callHandler(
+    prefix: string,
+    { data, context }: StepMessage,
+    stored: StoredKey,
+  ): Promise<StepOutcome | HedgerowError> {
+    const state = stateForStep(context.key, stored);
+    const request = { prefix, state, data, alarmAt: stored.alarm.value?.at ?? null };
+    checkWanted(context);
+    let outcome: StepOutcome | HedgerowError;
+    try {
+      outcome = await this.options.runner.run(request, context);
+    } catch (thrown) {
+      // Not `moved`, although a dead process loses its keys: the message may have killed it, and would kill the next.
+      if (isRelayed(thrown, "outcome_unknown")) throw noResultError(context.key);
+      outcome = isRejected(thrown) ? rejectedError(thrown) : handlerFailedError(thrown);
+    }
+    checkWanted(context);
+    if (outcome instanceof HedgerowError && outcome.code !== "rejected") throw outcome;
+    return outcome;
+  }
+}
+
+/** Throws if the key has moved, or the sender has left. */
+function checkWanted(context: StepMessage["context"]): void {
+  if (context.heldForMs === 0) throw keyMovedError(context.key);
+  context.signal.throwIfAborted();
+}
+
+function endOf(error: unknown, signal: AbortSignal): StepEnd {
+  if (HedgerowError.is(error, "outcome_unknown")) return "unknown";
+  const isAbort = signal.aborted && error === signal.reason;
+  return isAbort || HedgerowError.is(error, "moved") ? "discarded" : "failed";
+}

@@ -1,0 +1,35 @@
+import { Histogram } from "../observe/call-counts.ts";
+import { by, type Family, metrics } from "../observe/families.ts";
+
+/** Upper bounds of the buckets in seconds: from a notice in a healthy cluster to an outage of the service. */
+const DELAY_BOUNDS = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
+
+/** How a step has ended. `discarded`: its result was not used, since the key moved or was written directly, or the sender left. */
+export type StepEnd = "stored" | "unchanged" | "rejected" | "failed" | "discarded" | "unknown";
+
+/** Counts the steps of this node. */
+export class StepMetrics {
+  readonly messages: Record<StepEnd, number> = {
+    stored: 0,
+    unchanged: 0,
+    rejected: 0,
+    failed: 0,
+    discarded: 0,
+    unknown: 0,
+  };
+  readonly alarms = { stored: 0, failed: 0, discarded: 0, unknown: 0 };
+  /** Seconds from an alarm's time to the start of its first attempt. */
+  readonly alarmDelays = new Histogram(DELAY_BOUNDS);
+
+  families(): Family[] {
+    const steps = Object.entries({ message: this.messages, alarm: this.alarms }).flatMap(
+      ([kind, counts]) =>
+        by("outcome", counts).map(({ labels, value }) => ({ labels: { kind, ...labels }, value })),
+    );
+    return metrics`
+      counter hedgerow_steps_total ${steps}
+        Steps of keys with a state, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
+      histogram hedgerow_alarm_delay_seconds ${this.alarmDelays}
+        Time from when an alarm was due until its first attempt began on this node.`;
+  }
+}

@@ -1,0 +1,243 @@
+import type { LogEntry, PutResult, Transaction } from "../api/keys.ts";
+import type { OwnedKey } from "../api/owners.ts";
+import { CallGate } from "../concurrency/call-gate.ts";
+import { HedgerowError, isOutcomeUnknown } from "../errors.ts";
+import type { Log } from "../keys/log.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { StateCache } from "./state-cache.ts";
+import { directWriteError, keyMovedError } from "./step-errors.ts";
+import { ALARM_ROWS, parseAlarm, type StoredAlarm } from "./stored-alarm.ts";
+
+/**
+ * Milliseconds after which a cached key is loaded again before its step. No result depends on that: a step on a replaced
+ * state is discarded. It limits how old the values are that such a step sees.
+ */
+const MAX_CACHED_MS = 10_000;
+/** Milliseconds for which a stop waits for the commits in progress: the timeout of one commit. */
+const LAST_COMMITS_MS = 2_000;
+/** A read with a limit also returns a tombstone. */
+const NEWEST_VERSION = 1;
+const NO_ROW: Row<never> = { value: null, version: "", timestamp: 0 };
+
+/** The newest version of a state or of an alarm. */
+interface Row<Value> {
+  /** null: there is no version, or it is a tombstone. */
+  readonly value: Value | null;
+  /** A tombstone keeps its version: the condition "" would cost its batch a refused commit and a snapshot. */
+  readonly version: string;
+  readonly timestamp: number;
+}
+
+/** A key's state and alarm, as its owner has read or written them. */
+export interface StoredKey {
+  readonly state: Row<string>;
+  readonly alarm: Row<StoredAlarm>;
+  /** The owner's token at that time. */
+  readonly token: string;
+  /** Start of that read or commit, by the node's clock. The versions were the newest at a later moment. */
+  readonly checkedAt: number;
+}
+
+/** New values of a key. undefined: unchanged; null: deleted. */
+export interface KeyChange {
+  readonly state?: string | null | undefined;
+  readonly alarm?: StoredAlarm | null | undefined;
+}
+
+/** The rows whose versions a commit checks. */
+type CheckedRows = "both" | "alarm";
+
+export interface StoredKeysOptions {
+  readonly clock: Clock;
+  readonly log: Pick<Log, "reader" | "writer">;
+  /** false only in controls: commits have no fence and no conditions, and the cache is always trusted. */
+  readonly protections: boolean;
+  /** Ends the claim with this token. The node takes the shard again, with a new token. */
+  readonly replaceToken: (owned: OwnedKey) => void;
+}
+
+/** Reads, caches and commits the states and alarms of this node's keys. The caller has the key's turn. */
+export class StoredKeys {
+  readonly #cache: StateCache<StoredKey>;
+  readonly #commits = new CallGate();
+
+  constructor(private readonly options: StoredKeysOptions) {
+    this.#cache = new StateCache(options.clock, charactersOf);
+  }
+
+  /** The key as of its last step under this token; null if it must be loaded. A direct write may have replaced it. */
+  cached({ key, token }: OwnedKey): StoredKey | null {
+    const { clock, protections } = this.options;
+    const stored = this.#cache.get(key);
+    if (stored === undefined || !protections) return stored ?? null;
+    const isUsable = stored.token === token && clock.now() - stored.checkedAt < MAX_CACHED_MS;
+    return isUsable ? stored : null;
+  }
+
+  forget(key: string): void {
+    this.#cache.delete(key);
+  }
+
+  /** Reads the key, and deletes an alarm that has no state. Throws as `commit`. */
+  async load(owned: OwnedKey): Promise<StoredKey> {
+    const stored = await this.#read(owned);
+    if (stored.state.value !== null || stored.alarm.value === null) return stored;
+    const withoutAlarm = await this.commit(owned, stored, { alarm: null });
+    if (withoutAlarm === null) throw directWriteError(owned.key);
+    return withoutAlarm;
+  }
+
+  /** Whether `stored` was the newest at a moment after `time`. Reads the key, unless its last check began later. */
+  async isCurrentAfter(owned: OwnedKey, stored: StoredKey, time: number): Promise<boolean> {
+    if (stored.checkedAt > time || !this.options.protections) return true;
+    const newest = await this.#read(owned);
+    const isSame = isSameRow(stored.state, newest.state) && isSameRow(stored.alarm, newest.alarm);
+    if (!isSame) this.forget(owned.key);
+    return isSame;
+  }
+
+  /**
+   * Writes the change in one fenced transaction, if the rows still have the versions of `stored`. Returns null if they
+   * have not. Throws `outcome_unknown`, or an error that says that nothing was stored.
+   */
+  async commit(
+    owned: OwnedKey,
+    stored: StoredKey,
+    change: KeyChange,
+    checked: CheckedRows = "both",
+  ): Promise<StoredKey | null> {
+    const checkedAt = this.options.clock.now();
+    const leave = this.#commits.enter();
+    try {
+      const written = await this.#transact(owned, stored, change, checked);
+      const state = rowAfter(stored.state, change.state, written);
+      const alarm = rowAfter(stored.alarm, change.alarm, written);
+      const committed = { state, alarm, token: owned.token, checkedAt };
+      if (checked === "both") this.#cache.set(owned.key, committed);
+      else this.forget(owned.key);
+      return committed;
+    } catch (error) {
+      this.forget(owned.key);
+      if (HedgerowError.is(error, "conflict")) return null;
+      throw this.#onCommitFailed(owned, HedgerowError.from(error));
+    } finally {
+      leave();
+    }
+  }
+
+  /** Resolves when no commit is in progress, or after 2 s. */
+  commitsEnded(): Promise<void> {
+    return this.#commits.drained(this.options.clock, LAST_COMMITS_MS);
+  }
+
+  /** The fence of a commit. */
+  fenceOf(owned: OwnedKey): OwnedKey | undefined {
+    return this.options.protections ? owned : undefined;
+  }
+
+  /** The conditions of a commit. */
+  conditionsOf(key: string, stored: StoredKey, checked: CheckedRows): Conditions {
+    if (!this.options.protections) return [];
+    const alarm = { key: ALARM_ROWS + key, version: stored.alarm.version };
+    return checked === "both" ? [{ key, version: stored.state.version }, alarm] : [alarm];
+  }
+
+  /** Two reads, which PostgreSQL's adapter puts into one statement. Only a direct write can fall between them. */
+  async #read(owned: OwnedKey): Promise<StoredKey> {
+    const { clock, log } = this.options;
+    const { key, token, signal } = owned;
+    const checkedAt = clock.now();
+    const read = (row: string) => log.reader.get(row, { limit: NEWEST_VERSION, signal });
+    try {
+      const [[state], [alarm]] = await Promise.all([read(key), read(ALARM_ROWS + key)]);
+      const stored = {
+        state: rowOf(state, String),
+        alarm: rowOf(alarm, parseAlarm),
+        token,
+        checkedAt,
+      };
+      this.#cache.set(key, stored);
+      return stored;
+    } catch (error) {
+      this.forget(key);
+      if (owned.heldForMs === 0) throw keyMovedError(key);
+      throw notStoredError(`cannot read ${JSON.stringify(key)}`, HedgerowError.from(error));
+    }
+  }
+
+  async #transact(
+    owned: OwnedKey,
+    stored: StoredKey,
+    change: KeyChange,
+    checked: CheckedRows,
+  ): Promise<PutResult> {
+    const { key } = owned;
+    const transaction = transactionOf(key, change, this.conditionsOf(key, stored, checked));
+    try {
+      return await this.options.log.writer.transact(transaction, { fence: this.fenceOf(owned) });
+    } catch (error) {
+      // The leader erases old tombstones. The row is then as absent as the step saw it.
+      if (!HedgerowError.is(error, "conflict") || error.current !== "") throw error;
+      const name = error.key === key ? "state" : "alarm";
+      if (stored[name].value !== null || stored[name].version === "") throw error;
+      return await this.#transact(owned, { ...stored, [name]: NO_ROW }, change, checked);
+    }
+  }
+
+  /** Returns the error for the step's caller. */
+  #onCommitFailed(owned: OwnedKey, error: HedgerowError): HedgerowError {
+    if (error.code === "fenced" || error.code === "stopped") return keyMovedError(owned.key);
+    const step = `the step of ${JSON.stringify(owned.key)}`;
+    if (!isOutcomeUnknown(error) && error.code !== "internal")
+      return notStoredError(`${step} has stored nothing`, error);
+    // The commit may still arrive. Only a new token keeps it from landing behind a step that saw the old state.
+    if (this.options.protections) this.options.replaceToken(owned);
+    const message = `${step} may have been stored (${error.message}): check the key's state`;
+    return new HedgerowError("outcome_unknown", message, { cause: error });
+  }
+}
+
+type Conditions = NonNullable<Transaction["if"]>;
+
+function transactionOf(
+  key: string,
+  { state, alarm }: KeyChange,
+  conditions: Conditions,
+): Transaction {
+  const put: { key: string; value: string }[] = [];
+  const deleted: string[] = [];
+  if (state === null) deleted.push(key);
+  else if (state !== undefined) put.push({ key, value: state });
+  if (alarm === null) deleted.push(ALARM_ROWS + key);
+  else if (alarm !== undefined) put.push({ key: ALARM_ROWS + key, value: JSON.stringify(alarm) });
+  return { if: conditions, put, delete: deleted };
+}
+
+function rowOf<Value>(entry: LogEntry | undefined, parse: (text: string) => Value): Row<Value> {
+  if (entry === undefined) return NO_ROW;
+  const { deleted, value, version, timestamp } = entry;
+  return { value: deleted === true ? null : parse(value), version, timestamp };
+}
+
+function rowAfter<Value>(
+  row: Row<Value>,
+  value: Value | null | undefined,
+  { version, timestamp }: PutResult,
+): Row<Value> {
+  return value === undefined ? row : { value, version, timestamp };
+}
+
+function isSameRow<Value>(one: Row<Value>, other: Row<Value>): boolean {
+  return one.version === other.version || (one.value === null && other.value === null);
+}
+
+function charactersOf({ state, alarm }: StoredKey): number {
+  return (state.value?.length ?? 0) + (alarm.value?.error?.length ?? 0);
+}
+
+/** The error of a read or a refused commit. Its code says that nothing was done, and whether another attempt may help. */
+function notStoredError(problem: string, cause: HedgerowError): HedgerowError {
+  const isTransient = isOutcomeUnknown(cause) || ["expired", "not_leader"].includes(cause.code);
+  const code = isTransient ? "unavailable" : cause.code;
+  return new HedgerowError(code, `${problem}: ${cause.message}`, { cause });
+}

@@ -1,7 +1,7 @@
 // Checks a change: `bun run check [STEP...]`. All steps run even if one fails. The exit code is then 1.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { root } from "./bun.ts";
 import { type Generator, GENERATORS, missingProgram } from "./generators.ts";
 import { TEST_TIMEOUT_FLAGS } from "./runner/part.ts";
@@ -50,17 +50,20 @@ async function checkGenerated(language: string, generator: Generator): Promise<O
 
 /** Checks format, lint and types of the Python client, and of the programs that use it. */
 async function checkPython(): Promise<Outcome> {
-  const programs = [
-    ...new Bun.Glob(
-      "{bench/contenders,deploy/compose/service,examples/*,test/client-rules/runners,test/interop/attach-trial,test/interop/client-trial,test/interop/test-nodes,test/interop/update-trial,test/process/measured/watch-load}/*.py",
-    ).scanSync(root),
-  ];
-  const paths = ["src", "tests", ...programs.map((path) => join(root, path))];
-  return combine([
+  const programs = ["bench", "deploy", "examples", "test"].flatMap((folder) => [
+    ...new Bun.Glob("**/*.py").scanSync({ cwd: join(root, folder), absolute: true }),
+  ]);
+  const paths = ["--config", "pyproject.toml", "src", "tests", ...programs];
+  const outcomes = [
     await run([...PYTHON_TOOL, "ruff", "format", "--diff", ...paths]),
     await run([...PYTHON_TOOL, "ruff", "check", ...paths]),
-    await run([...PYTHON_TOOL, "mypy", ...paths]),
-  ]);
+    await run([...PYTHON_TOOL, "mypy", "src", "tests"]),
+  ];
+  // By folder, since programs of different folders have the same names.
+  const sources = programs.filter((path) => !path.startsWith(join(root, "test")));
+  for (const files of Map.groupBy(sources, (path) => dirname(path)).values())
+    outcomes.push(await run([...PYTHON_TOOL, "mypy", ...files]));
+  return combine(outcomes);
 }
 
 /** Checks the format of all Go code, and lints the client and the benchmarks' programs. */

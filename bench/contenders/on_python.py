@@ -139,7 +139,7 @@ class ThreadsClient:
         started.result()
 
     async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)
+        time.sleep(seconds)  # noqa: ASYNC251 (these coroutines run in threads, without a loop)
 
 
 Client = AsyncioClient | ThreadsClient

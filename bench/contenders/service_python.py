@@ -1,4 +1,4 @@
-"""The service of `bench attach` in Python: `service_python.py threads|asyncio ...`. services.ts has the other arguments."""
+"""The service of `bench attach` in Python: `service_python.py threads|asyncio ...`. services.ts has the arguments."""
 
 import asyncio
 import os
@@ -13,7 +13,8 @@ import hedgerow
 # Both servers keep connections alive. Each runs one worker process, since the state of a key is in its memory.
 SERVERS = {
     "threads": "gunicorn service_python:wsgi --threads 64 --log-level error --bind 127.0.0.1:{port}",
-    "asyncio": "uvicorn service_python:asgi --http httptools --loop asyncio --lifespan off --log-level error --port {port}",
+    "asyncio": "uvicorn service_python:asgi --http httptools --loop asyncio --lifespan off "
+    "--log-level error --port {port}",
 }
 
 

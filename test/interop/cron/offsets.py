@@ -8,4 +8,6 @@ from datetime import datetime
 zoneinfo.reset_tzpath([])  # ignores the system's database
 times = json.load(sys.stdin)
 zones = map(zoneinfo.ZoneInfo, sorted(zoneinfo.available_timezones() - {"Factory"}))
-print(json.dumps({z.key: [int(datetime.fromtimestamp(t, z).utcoffset().total_seconds()) for t in times] for z in zones}))
+print(
+    json.dumps({z.key: [int(datetime.fromtimestamp(t, z).utcoffset().total_seconds()) for t in times] for z in zones})
+)

@@ -1,4 +1,4 @@
-"""Reads each named Arrow file in both ways that the format has, and prints a line with the SHA-256 of the records of each."""
+"""Reads each named Arrow file in both ways that the format has, and prints the SHA-256 of its records."""
 
 import hashlib
 import sys

@@ -1,3 +1,4 @@
+import { type HeapEntry, MomentHeap } from "../../concurrency/moment-heap.ts";
 import type { DueVersion } from "./due-rows.ts";
 
 /** Estimated bytes of an entry in memory, without its texts. */
@@ -9,10 +10,7 @@ export interface TtlVersion extends DueVersion {
   readonly checkAt: number;
 }
 
-interface Entry extends TtlVersion {
-  /** Index in the heap. */
-  index: number;
-}
+type Entry = TtlVersion & HeapEntry;
 
 /**
  * The versions whose ttl ends next, at most one for each key: a binary heap by `checkAt`. If they exceed `maxBytes`,
@@ -21,7 +19,7 @@ interface Entry extends TtlVersion {
 export class TtlSchedule {
   /** The earliest `checkAt` of a forgotten version. Until it is reset, the schedule accepts only earlier versions. */
   horizon = Infinity;
-  #heap: Entry[] = [];
+  readonly #heap = new MomentHeap<Entry>();
   readonly #byKey = new Map<string, Entry>();
   #bytes = 0;
 
@@ -29,7 +27,7 @@ export class TtlSchedule {
 
   /** The earliest `checkAt`; Infinity if the schedule is empty. */
   get nextAt(): number {
-    return this.#heap[0]?.checkAt ?? Infinity;
+    return this.#heap.nextAt;
   }
 
   /** Whether most of the capacity is free. */
@@ -43,32 +41,23 @@ export class TtlSchedule {
     if (known !== undefined && known.timestamp > timestamp) return;
     if (known !== undefined) this.#remove(known);
     if (checkAt >= this.horizon) return;
-    const entry = { key, id, timestamp, ttlMs, checkAt, index: this.#heap.length };
+    const entry = { key, id, timestamp, ttlMs, checkAt, index: 0 };
     this.#byKey.set(key, entry);
     this.#bytes += bytesOf(entry);
-    this.#heap.push(entry);
-    this.#settle(entry);
+    this.#heap.add(entry);
     if (this.#bytes > this.maxBytes) this.#forgetLaterHalf();
   }
 
   /** Removes and returns at most `count` versions whose moment has come, the earliest first. */
   take(now: number, count: number): TtlVersion[] {
-    const taken: Entry[] = [];
-    while (taken.length < count && this.nextAt <= now) {
-      const first = this.#heap[0] as Entry;
-      this.#remove(first);
-      taken.push(first);
-    }
+    const taken = this.#heap.take(now, count);
+    for (const entry of taken) this.#forget(entry);
     return taken;
   }
 
   #remove(entry: Entry): void {
     this.#forget(entry);
-    const last = this.#heap.pop() as Entry;
-    if (last === entry) return;
-    last.index = entry.index;
-    this.#heap[last.index] = last;
-    this.#settle(last);
+    this.#heap.remove(entry);
   }
 
   #forget(entry: Entry): void {
@@ -77,32 +66,9 @@ export class TtlSchedule {
   }
 
   #forgetLaterHalf(): void {
-    // A sorted array is a heap.
-    const heap = this.#heap.sort((a, b) => a.checkAt - b.checkAt);
-    const later = heap.splice(heap.length >>> 1);
+    const later = this.#heap.takeLaterHalf();
     this.horizon = (later[0] as Entry).checkAt;
     for (const entry of later) this.#forget(entry);
-    for (const [index, entry] of heap.entries()) entry.index = index;
-  }
-
-  /** Moves the entry up or down until the heap is in order. */
-  #settle(entry: Entry): void {
-    const heap = this.#heap;
-    for (;;) {
-      const parent = entry.index === 0 ? entry : (heap[(entry.index - 1) >>> 1] as Entry);
-      const left = heap[2 * entry.index + 1] ?? entry;
-      const right = heap[2 * entry.index + 2] ?? entry;
-      const child = right.checkAt < left.checkAt ? right : left;
-      if (parent.checkAt > entry.checkAt) this.#swap(entry, parent);
-      else if (child.checkAt < entry.checkAt) this.#swap(entry, child);
-      else return;
-    }
-  }
-
-  #swap(a: Entry, b: Entry): void {
-    [a.index, b.index] = [b.index, a.index];
-    this.#heap[a.index] = a;
-    this.#heap[b.index] = b;
   }
 }
 

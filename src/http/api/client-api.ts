@@ -47,6 +47,7 @@ import {
 } from "../access/client-address.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
+import { alarmRoutes } from "./alarms.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
@@ -165,6 +166,7 @@ export function createClientApi(
     }),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
     ...operatorRoutes(parts, (call) => callerOf(call, limits)),
+    ...alarmRoutes(parts, (call) => callerOf(call, limits)),
     ...attachmentRoutes(node, parts),
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),

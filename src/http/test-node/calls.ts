@@ -1,9 +1,11 @@
 import type { RunInfo } from "../../api/schedules.ts";
 import type { AttachServer } from "../../attach/attach-server.ts";
 import { HedgerowError } from "../../errors.ts";
+import { checkKey } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import type { RingResult } from "../../states/key-steps.ts";
 
 /** Milliseconds between two checks of a condition. A test waits for the call, and each check is cheap. */
 const POLL_MS = 20;
@@ -15,7 +17,10 @@ const WAIT_MS = 60_000;
  */
 const DECLARATION_CHECKS = 150;
 
-export type TestNodeParts = Pick<ClientParts, "attachServer" | "owners" | "schedules">;
+export type TestNodeParts = Pick<
+  ClientParts,
+  "alarms" | "attachServer" | "keySteps" | "owners" | "schedules"
+>;
 
 /**
  * What a user's test can make `hedgerow test-node` do. Each call ends when its `signal` aborts.
@@ -69,6 +74,48 @@ export class TestNodeCalls {
       const claim = shardHolder.claim(shard);
       // The node takes no token if its last process has left meanwhile.
       return claim === null ? !shardHolder.isOwn(shard) : claim.token !== token;
+    });
+  }
+
+  /** Rings a key's alarm, whatever its time. Resolves when the step is stored. */
+  async ringAlarm(key: string, signal: AbortSignal): Promise<void> {
+    checkKey(key);
+    const result = await this.#until("no attached process has got the key", signal, () =>
+      this.#ringOnce(key),
+    );
+    if (result.kind === "ran") return;
+    if (result.kind === "failed") throw new HedgerowError("handler_failed", result.error);
+    const query = { prefix: key, after: "", phases: [], limit: 1 };
+    const [first] = (await this.parts.alarms?.admin.list(query, { signal }))?.alarms ?? [];
+    const alarm = first?.key === key ? first : null;
+    const name = JSON.stringify(key);
+    if (alarm?.phase === "failed") {
+      const problem = `the alarm of ${name} has failed (${alarm.error})`;
+      throw new HedgerowError("not_found", `${problem}: set a new one in a step`);
+    }
+    if (alarm !== null && result.kind === "no_handler")
+      throw new HedgerowError("no_handler", result.error);
+    const fix =
+      "start the node with the key's state prefix, and send a message whose step sets one";
+    throw new HedgerowError("not_found", `the key ${name} has no alarm: ${fix}`);
+  }
+
+  /** Returns null while a process is about to get the key. */
+  async #ringOnce(key: string): Promise<RingResult | null> {
+    const { keySteps, attachServer } = this.parts;
+    if (keySteps === null) return { kind: "no_alarm" };
+    const process = attachServer?.grants.activeOwner ?? null;
+    if (process === null) {
+      const fix = "attach a service that has an alarm handler for its prefix";
+      return {
+        kind: "no_handler",
+        error: `no attached process owns ${JSON.stringify(key)}: ${fix}`,
+      };
+    }
+    if (!process.outbox.hasStream) return null;
+    return await keySteps.ring(key, 0, { force: true }).catch((error: unknown) => {
+      if (HedgerowError.is(error, "moved")) return null;
+      throw error;
     });
   }
 

@@ -46,6 +46,7 @@ export function testNodeRoutes(
   };
   const revokeLeadership: Call = (_, signal) => calls.revokeLeadership(signal);
   const revokeKey: Call = (key, signal) => calls.revokeKey(key, signal);
+  const ringAlarm: Call = (key, signal) => calls.ringAlarm(key, signal);
   const runSchedule: Call = async (name, signal) => {
     const { time } = await calls.runSchedule(name, signal);
     return { time }; // identifies the run in the history, which each client reads in its own types
@@ -53,5 +54,6 @@ export function testNodeRoutes(
   return new Hono<Env>()
     .post("/test/revoke-leadership", serve(revokeLeadership))
     .post("/test/revoke-key", serve(revokeKey))
+    .post("/test/ring-alarm", serve(ringAlarm))
     .post("/test/run-schedule", serve(runSchedule));
 }

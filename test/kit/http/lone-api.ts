@@ -20,6 +20,7 @@ export function loneHolds(clock: Clock): HoldDirectory {
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
   return {
+    alarms: null,
     attachServer: null,
     batchSizes: new BatchSizes(),
     feeds: new FeedDirectory({
@@ -32,6 +33,7 @@ export function loneParts(clock: Clock): ClientParts {
     waits: new ClientWaits({} as Peers, () => []),
     claims: missingPart("a list of locks"),
     handover: missingPart("a leader"),
+    keySteps: null,
     logger: silentLogger,
     locks: missingPart("a lock"),
     logFormat: async () => 0,

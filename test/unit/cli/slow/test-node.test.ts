@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import type { LeaderTerm } from "../../../../src/api/leader.ts";
-import { attach } from "../../../../src/client/node.ts";
+import { attach, keyState } from "../../../../src/client/node.ts";
 import { callTestNode } from "../../../../src/testing/test-node-call.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
@@ -61,9 +61,42 @@ test("a revocation ends a grant and its fence before it returns, and a new token
   }
 });
 
+test("ring-alarm stores the alarm's step before it returns, or says why none ran", async () => {
+  const flags = ["--attach", "--shards", "7", "--lease", "60s", "--state-prefix", "games/"];
+  const node = startProcess(["test-node", ...flags], await temporaryFolder());
+  await until("the node prints a line", () => node.stdout.endsWith("\n"));
+  const url = node.stdout.trim();
+  const ring = (key: string) => callTestNode(url, "ring-alarm", key);
+  const games = keyState({
+    initial: { rings: 0 },
+    onMessage: (_game, _data, step) => step.setAlarm(3_600_000),
+    onAlarm(game, { key }) {
+      if (key === "games/bad") throw new Error("no luck");
+      game.rings++;
+    },
+  });
+  await using service = await attach(url, { keyStates: { "games/": games } });
+  for (const key of ["games/1", "games/22", "games/bad"]) await service.sendToOwner(key, "");
+
+  await callTestNode(url, "revoke-key", "games/1");
+  await ring("games/1");
+  expect((await service.get("games/1"))[0]?.value).toBe('{"rings":1}');
+  for (const key of ["games/1", "games/2", "other"]) {
+    await expect(ring(key)).rejects.toMatchObject({ code: "not_found" });
+  }
+  const failure = { code: "handler_failed", message: expect.stringContaining("no luck") };
+  await expect(ring("games/bad")).rejects.toMatchObject(failure);
+  await service.put("__alarms/games/1", "{}");
+  await expect(ring("games/1")).rejects.toThrow("has failed (the stored alarm is invalid)");
+
+  await service.close();
+  await expect(ring("games/22")).rejects.toMatchObject({ code: "no_handler" });
+  await expect(ring("games/2")).rejects.toMatchObject({ code: "not_found" });
+});
+
 test("a node of serve has no routes for tests, so a helper asks for a newer command", async () => {
   const { url } = await serve(await temporaryFolder(), ["--attach", "--shards", "7"]);
-  for (const route of ["revoke-leadership", "revoke-key", "run-schedule"] as const) {
+  for (const route of ["revoke-leadership", "revoke-key", "ring-alarm", "run-schedule"] as const) {
     await expect(callTestNode(url, route, "a")).rejects.toMatchObject({
       code: "not_supported",
       message: expect.stringContaining("install release 0.6.0"),

@@ -1,0 +1,58 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { usageError } from "../../errors.ts";
+import {
+  AlarmPhase,
+  type AlarmStatusSchema,
+  HedgerowService,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_NAME_BYTES } from "../../limits.ts";
+import type { ClientParts } from "../../node/core.ts";
+import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import type { AlarmPhaseName, ListedAlarm } from "../../states/alarms/alarm-admin.ts";
+
+const { method } = HedgerowService;
+
+const WIRE_PHASES: Readonly<Record<AlarmPhaseName, AlarmPhase>> = {
+  pending: AlarmPhase.PENDING,
+  late: AlarmPhase.LATE,
+  failed: AlarmPhase.FAILED,
+};
+
+/** Handlers that count, list and retry alarms. A node without a log table has none. `callerOf` gives a client's address. */
+export function alarmRoutes(
+  parts: Pick<ClientParts, "alarms" | "logger">,
+  callerOf: (call: ServedCall) => string,
+): PeerRoute[] {
+  return [
+    serve(method.alarmCounts, async (_, call) => (await parts.alarms?.count(call)) ?? {}),
+    serve(method.alarms, async ({ prefix, phases, after, limit }, call) => {
+      const query = { prefix, after, limit, phases: phases.map(phaseFromWire) };
+      if (parts.alarms === null) return {};
+      const { alarms, next } = await parts.alarms.admin.list(query, call);
+      return { alarms: alarms.map(alarmToWire), next };
+    }),
+    serve(method.retryAlarms, async ({ prefix, after }, call) => {
+      // Logged like the operator's other calls, but once for all pages.
+      const fields = { prefix: prefix.slice(0, MAX_NAME_BYTES), caller: callerOf(call) };
+      if (after === "") parts.logger.warn("a client asks to retry failed alarms", fields);
+      return (await parts.alarms?.admin.retry({ prefix, after }, call)) ?? {};
+    }),
+  ];
+}
+
+function phaseFromWire(phase: AlarmPhase): AlarmPhaseName {
+  const [name] = Object.entries(WIRE_PHASES).find(([, wire]) => wire === phase) ?? [];
+  if (name !== undefined) return name as AlarmPhaseName;
+  throw usageError(`alarms: phase ${phase} is unknown: give pending, late or failed`);
+}
+
+function alarmToWire({
+  phase,
+  at,
+  ...same
+}: ListedAlarm): MessageInitShape<typeof AlarmStatusSchema> {
+  // Anyone can store a time that no Timestamp can hold.
+  const time = at === null ? undefined : timestampFromMs(Math.max(0, Math.round(at)));
+  return { ...same, phase: WIRE_PHASES[phase], time };
+}

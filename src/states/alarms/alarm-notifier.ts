@@ -1,0 +1,185 @@
+import { HedgerowError, messageOf } from "../../errors.ts";
+import { AlarmService, NoticeOutcome } from "../../gen/hedgerow/v1/alarms_pb.ts";
+import { callNode, type LeaderAccess } from "../../leader/call-leader.ts";
+import type { Owners } from "../../owners/owners.ts";
+import type { Participant } from "../../owners/participants.ts";
+import { isUnknownMethod } from "../../rpc/errors.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { AlarmWarner, LateCause } from "./alarm-warner.ts";
+import { isLateAlarm, type TrackedAlarm } from "./tracked-alarm.ts";
+
+/** Maximum open notices of one prefix for one owner. They fill its commits, and a message waits behind no more. */
+export const MAX_OPEN_NOTICES = 64;
+/** Maximum notices of one call. With several calls open, the owner has work while a response travels. */
+const NOTICES_PER_CALL = 16;
+/** Timeout of a call in milliseconds. An owner responds after half a second, and a repeated notice is harmless. */
+const CALL_TIMEOUT_MS = 2_000;
+/**
+ * Milliseconds for which a notice stays open after it has reached no handler. So an owner gets few such notices however
+ * many alarms wait, and a single bad key delays no other.
+ */
+const REFUSED_MS = 500;
+/** Pauses in milliseconds after an accepted notice. They double, and a new version of the alarm usually ends the first. */
+const PAUSE_MS = { first: 125, longest: 1_000 } as const;
+/** The owner's address in the queue of keys that have none. */
+const NO_OWNER = "";
+
+/** An owner's response to a notice, or the reason why there is none. */
+interface Response {
+  /** The cause to name if the alarm is late. */
+  readonly cause: LateCause;
+  readonly dueInMs?: number;
+  readonly error?: string;
+}
+
+const CAUSE_OF: Readonly<Partial<Record<NoticeOutcome, LateCause>>> = {
+  [NoticeOutcome.ENDED]: "backlog",
+  [NoticeOutcome.IN_PROGRESS]: "waiting",
+  [NoticeOutcome.NOT_DUE]: "not-due",
+  [NoticeOutcome.NO_HANDLER]: "no-handler",
+  [NoticeOutcome.BUSY]: "busy",
+  [NoticeOutcome.MOVED]: "no-owner",
+};
+
+/** The due alarms of one owner. */
+interface OwnerQueue {
+  readonly address: string;
+  /** In the order in which they became due. */
+  readonly waiting: Set<TrackedAlarm>;
+  open: number;
+}
+
+export interface AlarmNotifierOptions extends Pick<
+  LeaderAccess,
+  "runtime" | "peers" | "self" | "routes"
+> {
+  readonly prefix: string;
+  /** null if keys have no owners. */
+  readonly owners: Pick<Owners, "ownerOf"> | null;
+  readonly warner: AlarmWarner;
+  /** Aborts when this node stops ringing the prefix's alarms. */
+  readonly signal: AbortSignal;
+}
+
+/** Notifies the owners of one prefix's due alarms. Each owner has its own queue, so a dead or slow one delays no other. */
+export class AlarmNotifier {
+  readonly #queues = new Map<string, OwnerQueue>();
+
+  /** `pause` gets back each alarm whose owner has accepted the notice. The notifier repeats all other notices. */
+  constructor(
+    private readonly options: AlarmNotifierOptions,
+    private readonly pause: (alarm: TrackedAlarm, ms: number) => void,
+  ) {}
+
+  /** Skips alarms that are no longer due. */
+  notify(alarms: readonly TrackedAlarm[]): void {
+    for (const alarm of alarms) if (alarm.stage === "due") this.#enqueue(alarm);
+    this.#sendAll();
+  }
+
+  remove(alarm: TrackedAlarm): void {
+    for (const { waiting } of this.#queues.values()) waiting.delete(alarm);
+  }
+
+  #ownerOf({ key }: TrackedAlarm): Participant | null {
+    return this.options.owners?.ownerOf(key) ?? null;
+  }
+
+  #enqueue(alarm: TrackedAlarm): void {
+    const address = this.#ownerOf(alarm)?.address ?? NO_OWNER;
+    const queue = this.#queues.get(address) ?? { address, waiting: new Set(), open: 0 };
+    this.#queues.set(address, queue);
+    queue.waiting.add(alarm);
+  }
+
+  #sendAll(): void {
+    // A batch may move alarms to a queue that the loop has passed.
+    for (let hasTaken = !this.options.signal.aborted; hasTaken;) {
+      hasTaken = false;
+      for (const queue of this.#queues.values()) {
+        if (queue.waiting.size === 0 && queue.open === 0) this.#queues.delete(queue.address);
+        if (queue.waiting.size === 0 || queue.open === MAX_OPEN_NOTICES) continue;
+        const batch = this.#takeBatch(queue);
+        if (batch.length > 0) void this.#send(queue, batch);
+        hasTaken = true;
+      }
+    }
+  }
+
+  /** Takes the first alarms of a queue. Moves those whose keys have another owner now to that owner's queue. */
+  #takeBatch({ address, waiting, open }: OwnerQueue): TrackedAlarm[] {
+    const count = Math.min(NOTICES_PER_CALL, MAX_OPEN_NOTICES - open);
+    const batch: TrackedAlarm[] = [];
+    for (const alarm of waiting) {
+      waiting.delete(alarm);
+      if ((this.#ownerOf(alarm)?.address ?? NO_OWNER) !== address) this.#enqueue(alarm);
+      else if (batch.push(alarm) === count) break;
+    }
+    return batch;
+  }
+
+  async #send(queue: OwnerQueue, batch: readonly TrackedAlarm[]): Promise<void> {
+    const { runtime, signal } = this.options;
+    queue.open += batch.length;
+    const responses = await this.#call(batch);
+    if (signal.aborted) return;
+    const refused = batch.filter((alarm, i) => !this.#accept(alarm, responses[i] as Response));
+    this.#warnIfLate(queue.address, batch, responses);
+    queue.open -= batch.length - refused.length;
+    this.#sendAll();
+    if (refused.length === 0) return;
+    await sleep(runtime.clock, REFUSED_MS, signal).catch(() => {}); // nothing is sent after an abort
+    queue.open -= refused.length;
+    this.notify(refused);
+  }
+
+  /** Returns one response for each alarm, and never rejects. All keys have the same owner. */
+  async #call(batch: readonly TrackedAlarm[]): Promise<Response[]> {
+    const { options } = this;
+    const { prefix, warner, signal } = options;
+    const owner = this.#ownerOf(batch[0] as TrackedAlarm);
+    if (owner === null) return batch.map(() => ({ cause: "no-owner" }));
+    const request = { prefix, notices: batch.map(({ key, timestamp }) => ({ key, timestamp })) };
+    const call = { timeoutMs: CALL_TIMEOUT_MS, signal };
+    try {
+      const { ringAlarms } = AlarmService.method;
+      const { results } = await callNode(options, owner.address, ringAlarms, request, call);
+      return batch.map((_, i) => {
+        const { outcome = NoticeOutcome.ERROR, dueInMs = 0, error = "" } = results[i] ?? {};
+        return { cause: CAUSE_OF[outcome] ?? "error", dueInMs, ...(error !== "" && { error }) };
+      });
+    } catch (error) {
+      if (!isUnknownMethod(error)) {
+        const cause = HedgerowError.is(error, "internal") ? "error" : "unreachable";
+        return batch.map(() => ({ cause, error: messageOf(error) }));
+      }
+      warner.warnOfOlderOwner(owner);
+      return batch.map(() => ({ cause: "older-owner" }));
+    }
+  }
+
+  /** Pauses the alarm if its owner has accepted the notice. Returns whether the owner has. */
+  #accept(alarm: TrackedAlarm, { cause, dueInMs = 0 }: Response): boolean {
+    alarm.isInProgress = cause === "waiting";
+    if (cause !== "backlog" && cause !== "waiting" && cause !== "not-due") return false;
+    // The owner's clock may be corrected meanwhile, so a long wait for it is split into growing parts.
+    const longestMs = cause === "not-due" ? dueInMs : PAUSE_MS.longest;
+    const pauseMs = Math.min(PAUSE_MS.first * 2 ** alarm.pauses, longestMs > 1 ? longestMs : 1);
+    if (alarm.stage === "due") this.pause(alarm, pauseMs);
+    return true;
+  }
+
+  /** Names the cause of the first late alarm. */
+  #warnIfLate(owner: string, batch: readonly TrackedAlarm[], responses: readonly Response[]): void {
+    const { prefix, runtime, warner } = this.options;
+    const wallMs = runtime.clock.wallMicros() / 1e3;
+    const index = batch.findIndex((alarm) => isLateAlarm(alarm, wallMs));
+    if (index < 0) return;
+    const { key, at, stage } = batch[index] as TrackedAlarm;
+    const { cause, error } = responses[index] as Response;
+    const hasBegun = cause === "waiting" && stage === "unscheduled";
+    const lateSeconds = Math.round((wallMs - at) / 1e3);
+    const fields = { prefix, key, lateSeconds, owner: owner || undefined, error };
+    warner.warnOfLateAlarms(hasBegun ? "backlog" : cause, fields);
+  }
+}

@@ -1,0 +1,97 @@
+import type { TrackedAlarm } from "./tracked-alarm.ts";
+
+/** Estimated bytes of an alarm in memory, without its key. */
+const ALARM_BYTES = 220;
+
+/** The pending or the failed alarms of one prefix, by key. A pool may forget its later alarms, which a scan finds again. */
+export class AlarmPool {
+  readonly #byKey = new Map<string, TrackedAlarm>();
+  #bytes = 0;
+  /** The pool has all alarms before this time, and accepts none after it. Infinity: it has forgotten none. */
+  #horizon = Infinity;
+  /** Numbers of alarms at the end of the last scan: in the table, and in the pool. */
+  #lastScan = { stored: 0, tracked: 0 };
+  #isScanning = false;
+  /** Whether an alarm has changed or ended since the last scan began. Otherwise a scan would keep the same alarms. */
+  #hasChanged = false;
+
+  /** `onRemoved` is called for each alarm that leaves the pool. */
+  constructor(private readonly onRemoved: (alarm: TrackedAlarm) => void) {}
+
+  get size(): number {
+    return this.#byKey.size;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether the pool has each alarm of the table. */
+  get isComplete(): boolean {
+    return this.#horizon === Infinity && !this.#isScanning;
+  }
+
+  /** Number of alarms in the table. An incomplete pool takes it from the last scan. */
+  get count(): number {
+    return this.isComplete ? this.size : Math.max(this.size, this.#lastScan.stored);
+  }
+
+  get(key: string): TrackedAlarm | undefined {
+    return this.#byKey.get(key);
+  }
+
+  values(): Iterable<TrackedAlarm> {
+    return this.#byKey.values();
+  }
+
+  /** Returns false for an alarm after the horizon. The key must not be in the pool. */
+  add(alarm: TrackedAlarm): boolean {
+    if (alarm.at > this.#horizon) return false;
+    this.#byKey.set(alarm.key, alarm);
+    this.#bytes += bytesOf(alarm);
+    return true;
+  }
+
+  delete(key: string): void {
+    const alarm = this.#byKey.get(key);
+    if (alarm === undefined) return;
+    this.#hasChanged = true;
+    this.#remove(alarm);
+  }
+
+  /** Keeps at least one alarm. */
+  forgetLaterHalf(): void {
+    const alarms = [...this.#byKey.values()].sort((a, b) => a.at - b.at);
+    const later = alarms.slice(Math.ceil(alarms.length / 2));
+    this.#horizon = later[0]?.at ?? this.#horizon;
+    for (const alarm of later) this.#remove(alarm);
+  }
+
+  beginScan(): void {
+    this.#horizon = Infinity;
+    this.#isScanning = true;
+    this.#hasChanged = false;
+  }
+
+  /** `stored` is the number of this pool's alarms that the scan has found. */
+  endScan(stored: number): void {
+    this.#isScanning = false;
+    this.#lastScan = { stored: this.#horizon === Infinity ? 0 : stored, tracked: this.size };
+  }
+
+  /** Whether a forgotten alarm is due by this time of the wall clock, or half of the tracked ones have gone. */
+  needsScan(dueBy: number): boolean {
+    if (this.#horizon === Infinity || !this.#hasChanged) return false;
+    return this.#horizon <= dueBy || this.size <= this.#lastScan.tracked / 2;
+  }
+
+  #remove(alarm: TrackedAlarm): void {
+    this.#byKey.delete(alarm.key);
+    this.#bytes -= bytesOf(alarm);
+    this.onRemoved(alarm);
+  }
+}
+
+function bytesOf({ key }: TrackedAlarm): number {
+  return ALARM_BYTES + 2 * key.length;
+}

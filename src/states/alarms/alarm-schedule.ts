@@ -1,0 +1,72 @@
+import { MomentHeap } from "../../concurrency/moment-heap.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { TrackedAlarm } from "./tracked-alarm.ts";
+
+/** Maximum milliseconds of the timer. Timers follow the monotonic clock, so this bounds the delay after a jump of the wall clock. */
+const MAX_TIMER_MS = 1_000;
+/** Maximum alarms of each heap that become due in one turn of the event loop. They take a few milliseconds. */
+const DUE_PER_TURN = 1_000;
+
+/** Waits for the times of sleeping alarms and for the ends of pauses, with one timer. */
+export class AlarmSchedule {
+  readonly #sleeping = new MomentHeap<TrackedAlarm>();
+  readonly #paused = new MomentHeap<TrackedAlarm>();
+  #timer: Timer | null = null;
+  #firesAt = Infinity;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly signal: AbortSignal,
+    private readonly onDue: (alarms: readonly TrackedAlarm[]) => void,
+  ) {
+    onAbort(signal, () => this.#timer?.cancel());
+  }
+
+  /** Makes the alarm due at its time. */
+  add(alarm: TrackedAlarm): void {
+    alarm.stage = "sleeping";
+    alarm.checkAt = alarm.at;
+    this.#sleeping.add(alarm);
+    if (alarm.index === 0) this.#arm();
+  }
+
+  /** Makes a due alarm due again in `ms` milliseconds. */
+  pause(alarm: TrackedAlarm, ms: number): void {
+    alarm.stage = "paused";
+    alarm.checkAt = this.clock.now() + ms;
+    alarm.pauses++;
+    this.#paused.add(alarm);
+    if (alarm.index === 0) this.#arm();
+  }
+
+  remove(alarm: TrackedAlarm): void {
+    if (alarm.stage === "sleeping") this.#sleeping.remove(alarm);
+    if (alarm.stage === "paused") this.#paused.remove(alarm);
+    alarm.stage = "unscheduled";
+  }
+
+  #arm(): void {
+    const { clock } = this;
+    const now = clock.now();
+    const sleepsMs = this.#sleeping.nextAt - clock.wallMicros() / 1e3;
+    const nextMs = Math.min(sleepsMs, this.#paused.nextAt - now);
+    const ms = Math.min(MAX_TIMER_MS, Math.max(0, Math.ceil(nextMs)));
+    if (nextMs === Infinity || now + ms >= this.#firesAt || this.signal.aborted) return;
+    this.#timer?.cancel();
+    this.#firesAt = now + ms;
+    this.#timer = clock.schedule(ms, () => this.#fire());
+  }
+
+  #fire(): void {
+    const { clock } = this;
+    const due = [
+      ...this.#sleeping.take(clock.wallMicros() / 1e3, DUE_PER_TURN),
+      ...this.#paused.take(clock.now(), DUE_PER_TURN),
+    ];
+    for (const alarm of due) alarm.stage = "due";
+    this.#firesAt = Infinity;
+    this.#arm();
+    if (due.length > 0) this.onDue(due);
+  }
+}

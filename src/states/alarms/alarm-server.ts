@@ -1,0 +1,121 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { errorFields, HedgerowError, messageOf, usageError } from "../../errors.ts";
+import {
+  NoticeOutcome,
+  type NoticeResultSchema,
+  type RingAlarmsRequest,
+} from "../../gen/hedgerow/v1/alarms_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { KeySteps, RingResult } from "../key-steps.ts";
+
+type Result = MessageInitShape<typeof NoticeResultSchema>;
+
+/** Maximum notices of a request. A leader sends fewer. */
+const MAX_NOTICES = 256;
+/**
+ * Maximum alarms of one prefix in progress on this node. Python's client and `--on-key` run 256 handlers at once, so
+ * messages keep some, and no attempt spends its time in a queue.
+ */
+export const MAX_RINGING_ALARMS = 192;
+/**
+ * Milliseconds for which a response waits for attempts: for all, and for the rest when half have ended. The wait keeps the
+ * leader from sending faster than handlers run. Its end keeps slow handlers from holding the leader's open notices.
+ */
+const WAIT_MS = { all: 500, rest: 50 } as const;
+/** Milliseconds for which a missing handler explains the prefix's alarms in progress. They pause for a second after it. */
+const NO_HANDLER_MS = 3_000;
+
+/** This node's alarms of one prefix. */
+interface PrefixRings {
+  readonly keys: Set<string>;
+  /** The last result, if it says that no handler takes the alarms. */
+  noHandler: { readonly result: Result; readonly until: number } | null;
+}
+
+interface AlarmServerOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly steps: Pick<KeySteps, "ring">;
+}
+
+/** Serves the leader's notices on an owner of keys. */
+export class AlarmServer {
+  readonly #byPrefix = new Map<string, PrefixRings>();
+  readonly #warner: RateLimitedWarner;
+
+  constructor(private readonly options: AlarmServerOptions) {
+    this.#warner = new RateLimitedWarner(options.clock, options.logger);
+  }
+
+  /** Begins an attempt for each alarm that has none in progress. The attempts outlast the call. */
+  async serveRingAlarms({ prefix, notices }: RingAlarmsRequest): Promise<Result[]> {
+    if (notices.length > MAX_NOTICES || notices.some(({ key }) => !key.startsWith(prefix))) {
+      throw usageError(
+        `ringAlarms: invalid notices: send at most ${MAX_NOTICES} keys of one prefix`,
+      );
+    }
+    const rings = this.#byPrefix.get(prefix) ?? { keys: new Set(), noHandler: null };
+    this.#byPrefix.set(prefix, rings);
+    const ended = new Map<string, Result>();
+    const begun: Promise<unknown>[] = [];
+    const busy = new Set<string>();
+    for (const { key, timestamp } of notices) {
+      if (rings.keys.has(key)) continue;
+      if (rings.keys.size >= MAX_RINGING_ALARMS) busy.add(key);
+      else begun.push(this.#ring(rings, key, timestamp).then((result) => ended.set(key, result)));
+    }
+    if (begun.length > 0) await this.#awaitMost(begun);
+    const { noHandler } = rings;
+    const lacksHandler = noHandler !== null && this.options.clock.now() < noHandler.until;
+    if (rings.keys.size === 0 && !lacksHandler && this.#byPrefix.get(prefix) === rings)
+      this.#byPrefix.delete(prefix);
+    return notices.map(({ key }) => {
+      const outcome = busy.has(key) ? NoticeOutcome.BUSY : NoticeOutcome.IN_PROGRESS;
+      return ended.get(key) ?? (lacksHandler ? noHandler.result : { outcome });
+    });
+  }
+
+  /** Never rejects. */
+  async #ring(rings: PrefixRings, key: string, timestamp: number): Promise<Result> {
+    const { clock, steps } = this.options;
+    rings.keys.add(key);
+    try {
+      const result = resultOf(await steps.ring(key, timestamp));
+      const lacksHandler = result.outcome === NoticeOutcome.NO_HANDLER;
+      rings.noHandler = lacksHandler ? { result, until: clock.now() + NO_HANDLER_MS } : null;
+      return result;
+    } catch (error) {
+      if (HedgerowError.is(error, "moved", "stopped")) return { outcome: NoticeOutcome.MOVED };
+      // The response may have left already.
+      this.#warner.warn("ring", "cannot ring an alarm: retrying", { key, ...errorFields(error) });
+      return { outcome: NoticeOutcome.ERROR, error: messageOf(error) };
+    } finally {
+      rings.keys.delete(key);
+    }
+  }
+
+  /** See WAIT_MS. */
+  async #awaitMost(attempts: readonly Promise<unknown>[]): Promise<void> {
+    const { clock } = this.options;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timers = [clock.schedule(WAIT_MS.all, resolve)];
+    let open = attempts.length;
+    const onEnd = () => {
+      open--;
+      if (open === 0) resolve();
+      else if (open === Math.floor(attempts.length / 2))
+        timers.push(clock.schedule(WAIT_MS.rest, resolve));
+    };
+    for (const attempt of attempts) void attempt.then(onEnd);
+    await promise;
+    for (const timer of timers) timer.cancel();
+  }
+}
+
+function resultOf(ring: RingResult): Result {
+  if (ring.kind === "not_due") return { outcome: NoticeOutcome.NOT_DUE, dueInMs: ring.dueInMs };
+  if (ring.kind === "no_handler") return { outcome: NoticeOutcome.NO_HANDLER, error: ring.error };
+  return { outcome: NoticeOutcome.ENDED };
+}

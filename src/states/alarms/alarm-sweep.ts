@@ -1,0 +1,72 @@
+import { isDeleted } from "../../keys/entry.ts";
+import type { Log } from "../../keys/log.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { LogStore, VersionHead } from "../../store/ports.ts";
+import { ALARM_ROWS } from "../stored-alarm.ts";
+import { type AlarmRow, readAlarmRows, writeInBatches } from "./alarm-rows.ts";
+import type { AlarmWarner } from "./alarm-warner.ts";
+
+/**
+ * Milliseconds between two pages. An idle leader then makes the same two queries for one alarm and for a million. After
+ * a page with dropped alarms the pause is short, since a deletion by prefix leaves many.
+ */
+export const SWEEP_PAUSE_MS = { usual: 30_000, afterDrops: 100 } as const;
+/** Milliseconds for which an alarm may wait for its state. An import of an older release may write the alarm first. */
+export const STATE_GRACE_MS = 600_000;
+
+export interface AlarmSweepOptions {
+  readonly runtime: Runtime;
+  readonly prefix: string;
+  readonly store: Pick<LogStore, "newest" | "lookUp">;
+  readonly log: Pick<Log, "writer">;
+  readonly warner: AlarmWarner;
+  readonly signal: AbortSignal;
+}
+
+/** Visits the alarms of a prefix page by page, and drops those without a state. Resolves when the signal aborts. */
+export async function sweepAlarms(options: AlarmSweepOptions): Promise<void> {
+  const { runtime, prefix, store, warner, signal } = options;
+  let after: string | null = null;
+  let dropped = 0;
+  while (!signal.aborted) {
+    try {
+      await sleep(runtime.clock, SWEEP_PAUSE_MS[dropped > 0 ? "afterDrops" : "usual"], signal);
+      dropped = 0;
+      const { rows, next } = await readAlarmRows(store, prefix, after, { signal });
+      after = next;
+      const stateless = await findStateless(options, rows);
+      dropped = await writeInBatches(stateless, (row) => dropAlarm(options, row));
+    } catch (error) {
+      if (!signal.aborted) warner.warnOfFailure("drop alarms without a state", prefix, error);
+    }
+  }
+}
+
+async function findStateless(
+  { store, signal }: AlarmSweepOptions,
+  rows: readonly AlarmRow[],
+): Promise<AlarmRow[]> {
+  const alarms = rows.filter(({ alarm }) => alarm !== null);
+  if (alarms.length === 0) return [];
+  const keys = alarms.map(({ key }) => key);
+  const { newest, time } = await store.lookUp({ keys, ids: [], locks: [] }, { signal });
+  return alarms.filter((alarm, i) => isStateless(alarm, newest[i] ?? null, time));
+}
+
+/** `state` is the newest version of the alarm's key, and `time` the log's time. */
+function isStateless({ timestamp }: AlarmRow, state: VersionHead | null, time: number): boolean {
+  if (state !== null && !isDeleted(state)) return false;
+  const isDeletedSince = state !== null && state.timestamp > timestamp;
+  return isDeletedSince || time - timestamp > STATE_GRACE_MS * 1e3;
+}
+
+/** The conditions let any step or put of either key win. Throws `conflict` then. */
+function dropAlarm({ log, signal }: AlarmSweepOptions, row: AlarmRow): Promise<unknown> {
+  const alarmKey = ALARM_ROWS + row.key;
+  const conditions = [
+    { key: row.key, version: "" },
+    { key: alarmKey, version: row.version },
+  ];
+  return log.writer.transact({ if: conditions, delete: [alarmKey] }, { signal });
+}

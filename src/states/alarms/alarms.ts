@@ -1,0 +1,155 @@
+import type {
+  DescMessage,
+  DescMethodUnary,
+  MessageInitShape,
+  MessageShape,
+} from "@bufbuild/protobuf";
+import { errorFields, HedgerowError } from "../../errors.ts";
+import { AlarmService, NoticeOutcome } from "../../gen/hedgerow/v1/alarms_pb.ts";
+import type { Log } from "../../keys/log.ts";
+import { askLeader, type LeaderAccess, notLeaderError } from "../../leader/call-leader.ts";
+import { type Family, metrics } from "../../observe/families.ts";
+import type { Owners } from "../../owners/owners.ts";
+import { isUnknownMethod } from "../../rpc/errors.ts";
+import { type PeerRoute, serve } from "../../rpc/port.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { CallOptions, Timer } from "../../runtime/runtime.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
+import type { LogStore } from "../../store/ports.ts";
+import type { KeySteps } from "../key-steps.ts";
+import { AlarmAdmin } from "./alarm-admin.ts";
+import { AlarmServer } from "./alarm-server.ts";
+import { type LeaderAlarmCounts, LeaderAlarms } from "./leader-alarms.ts";
+
+const { ringAlarms, countAlarms, findRunningAlarms } = AlarmService.method;
+
+/**
+ * Milliseconds for which a former leader goes on while no other node leads. Its next term usually follows at once, as
+ * after each restart of an attached process, and need not read the alarms again.
+ */
+const AFTER_TERM_MS = 10_000;
+/** Milliseconds for which a list waits for the leader. Without its response, an overdue attempt counts as late. */
+const FIND_RUNNING_MS = 1_000;
+
+export interface AlarmsOptions extends LeaderAccess {
+  readonly store: LogStore;
+  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
+  /** Both are null if keys have no owners. */
+  readonly owners: Pick<Owners, "ownerOf"> | null;
+  readonly steps: Pick<KeySteps, "ring"> | null;
+}
+
+/**
+ * Makes the alarms of keys ring. While this node leads, `LeaderAlarms` follows the stored alarms and notifies their
+ * owners. On an owner the `AlarmServer` passes these notices to `KeySteps`. `AlarmAdmin` has the operator's calls.
+ */
+export class Alarms {
+  readonly admin: AlarmAdmin;
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[];
+  readonly #leader: LeaderAlarms;
+  /** "after-term": see AFTER_TERM_MS. */
+  #role: "follower" | "leader" | "after-term" = "follower";
+  #afterTerm: Timer | null = null;
+
+  constructor(private readonly options: AlarmsOptions) {
+    const { runtime, logger, steps, log, directory, self, shutdown } = options;
+    this.#leader = new LeaderAlarms(options);
+    this.admin = new AlarmAdmin({ ...options, findRunning: (keys) => this.#findRunning(keys) });
+    const server = steps && new AlarmServer({ clock: runtime.clock, logger, steps });
+    this.routes = [
+      serve(ringAlarms, async (request) => ({
+        results:
+          (await server?.serveRingAlarms(request)) ??
+          request.notices.map(() => ({ outcome: NoticeOutcome.MOVED })),
+      })),
+      serve(countAlarms, async () => ({ counts: this.#asLeader().count() })),
+      serve(findRunningAlarms, async ({ keys }) => {
+        const leader = this.#asLeader();
+        return { keys: keys.filter((key) => leader.isRunning(key)) };
+      }),
+    ];
+    log.statePrefixes.observe(() => this.#become(this.#role));
+    directory.onChange(() => {
+      const { address = self } = directory.leader ?? {};
+      if (this.#role === "after-term" && address !== self) this.#become("follower");
+    });
+    onAbort(shutdown, () => this.#become("follower"));
+  }
+
+  onLeaderChange(leads: boolean): void {
+    const { runtime, log, shutdown } = this.options;
+    this.#afterTerm?.cancel();
+    if (leads && !shutdown.aborted) this.#become("leader");
+    else if (this.#role === "follower" || log.statePrefixes.all().length === 0)
+      this.#become("follower");
+    else {
+      this.#become("after-term");
+      this.#afterTerm = runtime.clock.schedule(AFTER_TERM_MS, () => this.#become("follower"));
+    }
+  }
+
+  /** Returns the leader's counts. Throws `no_leader`, and `not_supported` for a leader of an older release. */
+  async count(call: CallOptions): Promise<LeaderAlarmCounts> {
+    // Without prefixes there is nothing to count, whatever the leader's release.
+    if (this.options.log.statePrefixes.all().length === 0) return { prefixes: [], partial: false };
+    const { counts } = await this.#askLeader(countAlarms, {}, call).catch((error: unknown) => {
+      if (!isUnknownMethod(error)) throw error;
+      const message = "the leader has a release before 0.6.0, and rings no alarm: update that node";
+      throw new HedgerowError("not_supported", message, { cause: error });
+    });
+    return counts ?? { prefixes: [], partial: true };
+  }
+
+  metrics(): Family[] {
+    return alarmMetrics(this.#leads ? this.#leader.count().prefixes : []);
+  }
+
+  get #leads(): boolean {
+    return this.#role === "leader" && this.options.leadership.heldLease() !== null;
+  }
+
+  #asLeader(): LeaderAlarms {
+    if (this.#leads) return this.#leader;
+    throw notLeaderError("alarms: this node does not lead", this.options);
+  }
+
+  #become(role: "follower" | "leader" | "after-term"): void {
+    this.#role = role;
+    if (role === "follower") this.#afterTerm?.cancel();
+    this.#leader.follow(role === "follower" ? [] : this.options.log.statePrefixes.all());
+  }
+
+  async #findRunning(keys: string[]): Promise<readonly string[]> {
+    try {
+      return (await this.#askLeader(findRunningAlarms, { keys }, { timeoutMs: FIND_RUNNING_MS }))
+        .keys;
+    } catch (error) {
+      this.options.logger.debug("cannot ask the leader for running alarms", errorFields(error));
+      return [];
+    }
+  }
+
+  async #askLeader<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    request: MessageInitShape<I>,
+    call: CallOptions,
+  ): Promise<MessageShape<O>> {
+    const { runtime, shutdown } = this.options;
+    using operation = new Operation(runtime.clock, "alarms", call, DEFAULT_TIMEOUT_MS, shutdown);
+    return (await askLeader(this.options, operation, method, () => request)).reply;
+  }
+}
+
+function alarmMetrics(prefixes: LeaderAlarmCounts["prefixes"]): Family[] {
+  const samples = prefixes.flatMap(({ prefix, pending, late, failed }) =>
+    Object.entries({ pending, late, failed }).map(([phase, value]) => ({
+      labels: { prefix, phase },
+      value,
+    })),
+  );
+  return metrics`
+    gauge hedgerow_alarms ${samples}
+      Alarms of each state prefix: pending, late (pending, and due for over 10 s) or failed. Leader only.`;
+}

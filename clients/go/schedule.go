@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"regexp"
 	"strings"
 	"time"
 
@@ -27,6 +28,9 @@ const (
 // errJobRunning ends an attempt whose job outlasts its interruption. FinishRun would release the lock, and the next
 // attempt would start beside the job.
 var errJobRunning = errors.New("the job still runs, so its lock is left to expire: return when the context ends")
+
+// unknownCronForm matches the text by which nodes of 0.5.0 refuse @every and L.
+var unknownCronForm = regexp.MustCompile(`(@every|the last day of the month,) is not supported`)
 
 // Run is one attempt of a scheduled job.
 type Run struct {
@@ -72,11 +76,13 @@ type schedule struct {
 	catchUp              bool
 }
 
-// Schedule runs job at each time of a cron expression, such as "30 2 * * *", in one of the processes that declare the
-// schedule. The job's context ends when its lock is lost, after [JobTimeout], and [Grace] after the schedule ends.
+// Schedule runs job at each time of a cron expression, such as "30 2 * * *" or "@every 30s", in one of the processes
+// that declare the schedule. The job's context ends when its lock is lost, after [JobTimeout], and [Grace] after the
+// schedule ends.
 //
 // Schedule blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
-// returns and logs an error if its first request is refused, for example for a wrong expression.
+// returns and logs an error if its first request is refused, for example for a wrong expression. With @every or L it
+// logs warnings and waits while a node has a release before 0.6.0.
 func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
 	s := &schedule{
 		client: c, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
@@ -127,6 +133,10 @@ func (s *schedule) run(ctx context.Context) error {
 	for !hasEnded(ctx) {
 		sentAt := time.Now()
 		response, err := s.requestAttempt(ctx, previous)
+		isOlderNode := errors.Is(err, ErrInvalidArgument) && unknownCronForm.MatchString(err.Error())
+		if isOlderNode {
+			err = newError(ErrNotSupported, nil, "@every and L need nodes of release 0.6.0: update the nodes")
+		}
 		switch {
 		case err == nil:
 			if overruled := response.OverruledBy; overruled != "" && overruled != previous.GetOverruledBy() {
@@ -137,7 +147,7 @@ func (s *schedule) run(ctx context.Context) error {
 				s.attempt(ctx, response, sentAt)
 			}
 		case hasEnded(ctx):
-		case previous == nil && asError(err).needsCorrection():
+		case previous == nil && !isOlderNode && asError(err).needsCorrection():
 			return err
 		default:
 			if outage.admit(asError(err)) {

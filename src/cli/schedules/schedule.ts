@@ -12,7 +12,7 @@ import { CALLED, runAttempt } from "./run-attempt.ts";
 export default command({
   operands: {
     NAME: "name of the schedule",
-    CRON: 'five fields in quotes, as in "30 2 * * *"',
+    CRON: 'five fields or an interval, in quotes: "30 2 * * *", "@every 30s"',
     "COMMAND...":
       "command to run, after --, with HEDGEROW_RUN_TIME, HEDGEROW_RUN_ATTEMPT and HEDGEROW_LOCK_TOKEN; exit code 0 is ok, any other failed",
   },

@@ -23,7 +23,7 @@ const FIELDS: readonly string[] = ["initial", "onMessage", "onAlarm", "alarmTime
 /** The part of a handler's context that a step passes on. `signal` is read only if the handler reads it. */
 export type StepContext = Pick<KeyStep, "key" | "attempt" | "signal">;
 
-interface CheckedKeyState<Node> {
+export interface CheckedKeyState<Node> {
   readonly handlers: KeyState<object, Node>;
   readonly json: StateJson;
   /** Null without `onAlarm`. */
@@ -108,7 +108,8 @@ function checkedKeyStates<Node>(what: string, given: unknown): Map<string, Check
   return checked;
 }
 
-function checkedKeyState<Node>(what: string, given: unknown): CheckedKeyState<Node> {
+/** Checks one value of `keyStates`. Throws `invalid_argument`. */
+export function checkedKeyState<Node>(what: string, given: unknown): CheckedKeyState<Node> {
   if (!isObject(given))
     throw usageError(`${what} is ${kindOf(given)}: give keyState({ initial, onMessage })`);
   const unknown = Object.keys(given).find((name) => !FIELDS.includes(name));
@@ -135,7 +136,7 @@ function checkedKeyState<Node>(what: string, given: unknown): CheckedKeyState<No
   return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
 }
 
-function noStepHandlerError(prefix: string, missing: string): HedgerowError {
+export function noStepHandlerError(prefix: string, missing: "handlers" | "onAlarm"): HedgerowError {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
   return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
 }

@@ -3,8 +3,8 @@ import type { StepOutcome } from "../api/step-runner.ts";
 import { type Bytes, HedgerowError, type KeyState } from "../client/node.ts";
 import { isRejected, messageOf } from "../errors.ts";
 import { checkBytes, checkKey, MAX_MESSAGE_BYTES } from "../limits.ts";
-import { KeyStateRunner } from "../portable/run-step.ts";
-import { checkedStateJson, StateJson } from "../portable/state-json.ts";
+import { checkedKeyState, KeyStateRunner } from "../portable/run-step.ts";
+import { checkedStateJson, type StateJson } from "../portable/state-json.ts";
 import { isBytes, kindOf } from "../runtime/value-kinds.ts";
 
 /** The default key. It is also the prefix, which handlers never see. */
@@ -54,7 +54,7 @@ export interface OfflineKey<State extends object> {
  */
 export function offlineKey<State extends object, Node>(
   handlers: KeyState<State, Node>,
-  options: OfflineKeyOptions<NoInferred<State>, NoInferred<Node>> = {},
+  options: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>> = {},
 ): OfflineKey<State> {
   const { key = OFFLINE, state, node = missingNode(), ...others } = options;
   const [unknown] = Object.keys(others);
@@ -63,14 +63,11 @@ export function offlineKey<State extends object, Node>(
   if (typeof key !== "string")
     throw new TypeError(`offlineKey: key is ${kindOf(key)}: give a string`);
   checkKey(key);
+  const { json } = checkedKeyState("offlineKey: handlers", handlers);
   const runner = new KeyStateRunner("offlineKey", { [OFFLINE]: handlers }, () => node as Node);
-  const json = new StateJson("offlineKey: initial", handlers.initial);
   const stored = state === undefined ? null : checkedStateJson("offlineKey: state", state);
   return new MemoryKey<State>(key, runner, json, stored);
 }
-
-/** Like `NoInfer`, which needs TypeScript 5.4. */
-type NoInferred<T> = [T][T extends unknown ? 0 : never];
 
 interface MemoryAlarm {
   readonly inMs: number;

@@ -14,7 +14,7 @@ import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
 import { isAbortError } from "../../portable/held-task.ts";
 import { replyBytesOf } from "../../portable/reply-bytes.ts";
-import { KeyStateRunner } from "../../portable/run-step.ts";
+import { type KeyStateRunner, noStepHandlerError } from "../../portable/run-step.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import type { Operation } from "../../runtime/operation.ts";
@@ -58,8 +58,6 @@ const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
 };
 
 const REFUSED: HandlerResult = { result: { case: "refused", value: true } };
-/** Fails each step. A node sends none to a process without `keyStates`. */
-const NO_STEPS = new KeyStateRunner("keyStates", {}, () => null);
 
 /**
  * Runs the program's handlers, for all attachments of a process. A key's handler begins only after the previous one has
@@ -146,9 +144,10 @@ export class DeliveryRunner {
     }
     if (kind !== DeliveryKind.KEY) return undefined;
     const keyContext = () => Object.assign(grant.ownedKey(key, signal), facts());
-    if (step !== undefined)
-      return () => (steps ?? NO_STEPS).run(stepRequestOf(step, data), keyContext());
-    return onKey && (() => onKey(data, keyContext()));
+    if (step === undefined) return onKey && (() => onKey(data, keyContext()));
+    if (steps === undefined)
+      return () => Promise.reject(noStepHandlerError(step.prefix, "handlers"));
+    return () => steps.run(stepRequestOf(step, data), keyContext());
   }
 
   /** The sender gets no stack, and may have left. A handler that obeys its signal has not failed. */

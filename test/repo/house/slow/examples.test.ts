@@ -27,6 +27,8 @@ declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow-client").HedgerowClient;
 declare const createClient: typeof import("hedgerow-client").createClient;
 declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
+declare const { keyState }: typeof import("hedgerow");
+declare const step: import("hedgerow").KeyStep;
 declare const { maglev, multiprobe, rendezvous, ring, ringHash }: typeof import("hedgerow");
 `;
 /** Programs implement these types, and Hedgerow calls their methods. */

@@ -1,0 +1,150 @@
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import { LeaderAlarms } from "../../../src/states/alarms/leader-alarms.ts";
+import type { LogStore } from "../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { changed } from "../world/changed-store.ts";
+import { AlarmStory, HOUR_MS } from "./alarm-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+/** Memory for about 100 alarms. */
+const SMALL_BYTES = 25_000;
+const PAGE_ROWS = 20;
+
+/** A node whose own work for alarms has ended. `lead` does that work with small pages, each of which takes `pageMs`. */
+class ScaleStory extends AlarmStory {
+  pages = 0;
+  /** Whether the reads of pages fail. */
+  isDown = false;
+
+  constructor() {
+    super({ nodes: 1, leaseMs: 30_000 });
+    this.alarmsOf(this.leader).onLeaderChange(false);
+    this.pass(11_000);
+  }
+
+  lead({ pageMs = 10, maxBytes = Infinity }): LeaderAlarms {
+    const { address, machine, core } = this.leader;
+    const log = this.cluster.database.connect().log as LogStore;
+    const newest: LogStore["newest"] = async (prefix, at, start, size) => {
+      const page = await log.newest(prefix, at, start, { ...size, count: PAGE_ROWS });
+      await sleep(machine, pageMs);
+      if (this.isDown) throw new HedgerowError("unavailable", "down");
+      this.pages++;
+      return page;
+    };
+    const alarms = new LeaderAlarms({
+      runtime: { clock: machine, random: this.cluster.prng.fork() },
+      logger: { ...silentLogger, warn: core.logger.warn },
+      peers: this.cluster.network.peersOf(address, machine),
+      self: address,
+      routes: () => core.routes,
+      owners: core.owners,
+      log: core.log,
+      store: changed(log, { newest }),
+      maxBytes,
+    });
+    alarms.follow(["games/", "orders/"]);
+    return alarms;
+  }
+}
+
+test("an idle cluster with 3,000 sleeping alarms makes as many queries as with one", () => {
+  const [one, many] = [1, 3_000].map((count) => {
+    const story = new AlarmStory({ nodes: 1, leaseMs: 30_000 });
+    for (const key of story.keys("games/", count))
+      story.insert(key, { at: story.wallMs + HOUR_MS });
+    story.pass(300_000);
+    expect(story.counts()).toEqual({ pending: count, late: 0, failed: 0, partial: false });
+    story.recordTrace();
+    story.pass(600_000);
+    return story.count(/store (?!.* answer$)/);
+  }) as [number, number];
+  // The pauses between renewals are random.
+  expect(many).toBeWithin(one - 5, one + 5);
+});
+
+test("a scan of minutes rings what it has read, follows changes, outlasts an outage, and ends with exact counts", () => {
+  const story = new ScaleStory();
+  const keys = story.keys("games/", 400);
+  for (const key of keys) story.insert(key, { at: story.wallMs + HOUR_MS });
+  story.insert("games/00000", { at: 0 });
+  story.insert("games/00399", { at: 0 });
+  const alarms = story.lead({ pageMs: 5_000 });
+  story.untilRung(["games/00000"], 5_100);
+  story.setAlarms(["games/new"], 0);
+  story.untilRung(["games/new"], 100);
+  // The page with this key is on its way.
+  story.value(story.leader.core.log.writer.remove("delete", "__alarms/games/00025"));
+  expect(alarms.count().partial).toBe(true);
+
+  story.pass(60_000);
+  story.isDown = true;
+  story.pass(20_000);
+  story.isDown = false;
+  expect(story.warningsOf("cannot read alarms")).not.toEqual([]);
+  story.untilRung(["games/00399"], 50_000);
+  story.pass(6_000);
+  expect(alarms.count()).toMatchObject({
+    prefixes: [{ pending: 397, late: 0 }, {}],
+    partial: false,
+  });
+});
+
+test("with five times more alarms than fit into memory, each rings on time, and the leader warns", () => {
+  const story = new ScaleStory();
+  const keys = story.keys("games/", 500);
+  const timeOf = (key: string) => start + ((Number(key.slice(-5)) * 7_919) % 500) * 400;
+  const start = story.wallMs + 120_000;
+  for (const key of keys) story.insert(key, { at: timeOf(key) });
+  story.insert("orders/1", { at: start + HOUR_MS });
+  const alarms = story.lead({ maxBytes: SMALL_BYTES });
+  story.pass(1_000);
+  expect(alarms.count()).toMatchObject({
+    prefixes: [{ pending: 500 }, { pending: 1 }],
+    partial: true,
+  });
+  expect(story.warningsOf("cannot keep all alarms in memory")).toEqual([{ prefix: "games/" }]);
+  const { pages } = story;
+  story.pass(100_000);
+  expect(story.pages - pages).toBe(6); // only the sweep's
+
+  story.untilRung(keys, 230_000);
+  expect(story.rings.length).toBe(500);
+  expect(Math.max(...story.rings.map(({ key, at }) => at - timeOf(key)))).toBeLessThan(50);
+  story.pass(10_000);
+  expect(alarms.count()).toMatchObject({
+    prefixes: [{ pending: 0 }, { pending: 1 }],
+    partial: false,
+  });
+});
+
+test("more alarms of one time than fit into memory all ring", () => {
+  const story = new ScaleStory();
+  const keys = story.keys("games/", 500);
+  for (const key of keys) story.insert(key, { at: story.wallMs + 10_000 });
+  story.lead({ maxBytes: SMALL_BYTES });
+  story.untilRung(keys, 120_000);
+});
+
+test("more failed alarms than fit into memory are counted until their retry, and displace no pending one", () => {
+  const story = new ScaleStory();
+  const keys = story.keys("games/", 300);
+  for (const key of keys) story.insert(key, { attempts: 10, error: "declined" });
+  const at = story.wallMs + 5_000;
+  story.insert("games/pending", { at });
+  const alarms = story.lead({ maxBytes: SMALL_BYTES });
+  story.untilRung(["games/pending"], 5_050);
+  expect(alarms.count()).toMatchObject({ prefixes: [{ failed: 300 }, {}], partial: true });
+
+  story.value(story.alarmsOf(story.leader).admin.retry({ prefix: "", after: "" }, {}));
+  story.untilRung(keys, 60_000);
+  story.pass(15_000);
+  expect(alarms.count()).toMatchObject({
+    prefixes: [{ pending: 0, failed: 0 }, {}],
+    partial: false,
+  });
+});

@@ -5,6 +5,8 @@ import { DONE } from "./responses.ts";
 
 type AttachOptions = Omit<Extract<Call, { call: "attach" }>, "call">;
 
+export type Round = readonly [delivery: Fields, result: Fields];
+
 /** The node of `NODE`, which also runs steps. */
 export const NODE_WITH_STEPS: Step[] = [
   ...NODE,
@@ -60,9 +62,7 @@ export function finished(result: Fields, number = 1) {
 }
 
 /** The node sends each delivery after the result of the previous one. */
-export function dialogue(
-  ...rounds: readonly (readonly [delivery: Fields, result: Fields])[]
-): Step[] {
+export function dialogue(...rounds: Round[]): Step[] {
   return rounds.flatMap(([delivery, result], index) => [
     deliver(delivery, index + 1),
     finished(result, index + 1),

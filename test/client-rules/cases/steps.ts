@@ -12,6 +12,7 @@ import {
   message,
   NODE_WITH_STEPS,
   plain,
+  type Round,
 } from "./scripts.ts";
 
 /** The initial state of each runner's game. */
@@ -51,7 +52,7 @@ function replies(text: string): Fields {
   return { ...changes(), reply: btoa(text) };
 }
 
-function played(name: string, ...rounds: Parameters<typeof dialogue>): Case {
+function played(name: string, ...rounds: Round[]): Case {
   return { name, steps: [ATTACHED, dialogue(...rounds)] };
 }
 

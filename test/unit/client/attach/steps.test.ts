@@ -1,10 +1,12 @@
 // Orders of events that test/client-rules cannot give to all clients.
 import { expect, test } from "bun:test";
+import { create } from "@bufbuild/protobuf";
 import type { KeyState } from "../../../../src/api/key-states.ts";
+import { StepInputSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { KeyStateRunner } from "../../../../src/portable/run-step.ts";
 import { GRANT_MS, ScriptedNode } from "./scripted-node.ts";
 
-const STEP = { step: { prefix: "k" } };
+const STEP = { step: create(StepInputSchema, { prefix: "k" }) };
 
 function nodeWith(onMessage: KeyState<{ text: string }, null>["onMessage"]): Promise<ScriptedNode> {
   const keyStates = { k: { initial: { text: "" }, onMessage } };

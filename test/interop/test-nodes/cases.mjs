@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { attach, connect, HedgerowError } from "hedgerow-client";
-import { startNode } from "hedgerow-client/testing";
+import { attach, connect, HedgerowError, keyState } from "hedgerow-client";
+import { offlineKey, startNode } from "hedgerow-client/testing";
 
 let node;
 beforeAll(async () => {
@@ -63,6 +63,28 @@ test("a service loses a revoked role, and gets it again", async () => {
   await attachable.stop();
 });
 
+test("an alarm rings on request, at a node and offline", async () => {
+  const orders = keyState({
+    initial: { notes: [] },
+    onMessage: (_order, _data, step) => step.setAlarm(3_600_000),
+    onAlarm: (order) => order.notes.push({ expired: true }),
+  });
+  const expired = { notes: [{ expired: true }] };
+  const offline = offlineKey(orders);
+  await offline.send("");
+  await offline.ringAlarm();
+  expect(offline.state).toEqual(expired);
+
+  const withStates = await startNode({ statePrefixes: ["orders/"], flags: ["--lease", "60s"] });
+  const service = await attach(withStates.address, { keyStates: { "orders/": orders } });
+  await service.sendToOwner("orders/1", "", { timeoutMs: 60_000 });
+  await withStates.ringAlarm("orders/1");
+  expect(JSON.parse((await service.getEntry("orders/1")).value)).toEqual(expired);
+  await expect(withStates.ringAlarm("orders/1")).rejects.toMatchObject({ code: "not_found" });
+  await service.close();
+  await withStates.stop();
+});
+
 test("without attach no role can be revoked", async () => {
   const error = await node.revokeKey("a").catch((error) => error);
   expect([error.constructor, error.code]).toEqual([HedgerowError, "not_supported"]);
@@ -86,6 +108,8 @@ test("a failed start has the error of the node, or names the wrong option", asyn
   );
   await expect(startNode({ shards: 7 })).rejects.toThrow('no option "shards"');
   await expect(startNode({ flags: "--shards 7" })).rejects.toThrow("not an array");
+  await expect(startNode({ statePrefixes: "a/" })).rejects.toThrow("not an array");
+  await expect(startNode({ statePrefixes: ["a/"], attach: false })).rejects.toThrow("drop attach");
 });
 
 test("the variable beats the PATH, and a missing binary has a fix", async () => {

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { connect } from "../../../src/client/node.ts";
+import { connect, textOf } from "../../../src/client/node.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
-import { until } from "../../kit/wait.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 import { blocksOf, ROOT } from "../docs/manual.ts";
 
 // `attach` on Node, Deno and Bun, with the package's generated files.
@@ -28,9 +28,13 @@ async function makeProject(): Promise<string> {
 }
 
 /** Starts a node, and returns a function that starts `source` beside it. */
-async function serveProgram(command: string[], source: (url: string) => string) {
+async function serveProgram(
+  command: string[],
+  source: (url: string) => string,
+  flags: string[] = [],
+) {
   const folder = await makeProject();
-  const { url } = await serve(folder, ["--attach", "--shards", "251"]);
+  const { url } = await serve(folder, ["--attach", "--shards", "251", ...flags]);
   await writeFile(join(folder, "program.mjs"), source(url));
   const start = () => startProcess(["program.mjs"], folder, { DENO_NO_UPDATE_CHECK: "1" }, command);
   return { url, start };
@@ -80,6 +84,43 @@ test.each(RUNTIMES)(
   120_000,
 );
 
+test.each(RUNTIMES)(
+  "on $name a step stores its state, rejects, and rounds no integer, with a node and without",
+  async ({ command }) => {
+    const { url, start } = await serveProgram(
+      command,
+      (url) => `import { attach, keyState, Rejected, textOf } from "hedgerow/client";
+        import { offlineKey } from "hedgerow/testing";
+        const counters = keyState({
+          initial: { count: 0 },
+          onMessage(counter, data) {
+            if (textOf(data) === "no") throw new Rejected("refused", "é");
+            return String(++counter.count);
+          },
+        });
+        const offline = offlineKey(counters);
+        await offline.send("");
+        console.log(offline.state.count + " " + await offline.send("no").catch((error) => error.code));
+        const node = await attach("${url}", { keyStates: { "counters/": counters } });
+        ${CLOSE_AT_SIGTERM}`,
+      ["--state-prefix", "counters/"],
+    );
+    const program = start();
+    await using cluster = connect(url, { timeoutMs: 60_000 });
+    await cluster.put("counters/big", '{"id":9007199254740993}');
+    expect(textOf(await cluster.sendToOwner("counters/a", ""))).toBe("1");
+    expect((await cluster.getEntry("counters/a"))?.value).toBe('{"count":1}');
+    expect(await failureOf(cluster.sendToOwner("counters/a", "no"))).toMatchObject({
+      code: "rejected",
+      rejection: { code: "refused", text: "é" },
+    });
+    expect(String(await failureOf(cluster.sendToOwner("counters/big", "")))).toContain("round");
+    program.child.kill("SIGTERM");
+    expect([await program.ended(), program.stdout]).toEqual([0, "1 rejected\n"]);
+  },
+  120_000,
+);
+
 test("a browser's bundle has the code of attach only if the program uses it", async () => {
   const folder = await makeProject();
   const bundleOf = async (name: string) => {
@@ -92,6 +133,7 @@ test("a browser's bundle has the code of attach only if the program uses it", as
     "class GrantTable",
     "class DeliveryRunner",
     "class AttachedCluster",
+    "class KeyStateRunner",
     "function xxh64",
   ];
   const [attaching, connecting] = [await bundleOf("attach"), await bundleOf("connect")];

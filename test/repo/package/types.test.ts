@@ -34,6 +34,58 @@ export const members: [small.ClusterMember, library.ClusterMember] = [node, awai
 export const error: library.HedgerowError = new small.HedgerowError("taken", "");
 export const codeOf = (thrown: unknown) => (thrown instanceof small.HedgerowError ? thrown.code : null);
 `;
+/** One value of `keyState` fits the library, `attach` and `offlineKey`. Each marked line must be an error. */
+const STATES = `
+import { Hedgerow, type KeyStep, keyState, Rejected, textOf } from "hedgerow";
+import * as client from "hedgerow-client";
+import { offlineKey } from "hedgerow/testing";
+interface Game { player: "x" | "o"; winner: string | null }
+function nextTurn(game: Game, step: KeyStep): void {
+  game.player = game.player === "x" ? "o" : "x";
+  step.setAlarm(20_000);
+}
+const games = keyState<Game>({
+  initial: { player: "x", winner: null },
+  onMessage(game, data, step) {
+    if (textOf(data) !== game.player) throw new Rejected("not_your_turn");
+    game.winner = game.player;
+    nextTurn(game, step);
+  },
+  onAlarm: nextTurn,
+});
+const turns = keyState({ initial: { player: "x", winner: null }, onMessage: (game, _, step) => nextTurn(game, step), onAlarm: nextTurn });
+const counters = client.keyState({
+  initial: { count: 0, open: true },
+  async onMessage(counter, _data, step) {
+    counter.open = false;
+    // @ts-expect-error
+    counter.count = "1";
+    await step.node.put("last", step.key);
+    return String(++counter.count);
+  },
+});
+const keyStates = { "games/": games, "turns/": turns, "counters/": counters };
+await Hedgerow.start({ keyStates });
+await client.attach("", { keyStates });
+await client.attach("", {
+  keyStates: {
+    "inline/": client.keyState({
+      initial: { count: 0 },
+      async onMessage(counter, _data, step) {
+        // @ts-expect-error
+        counter.cuont++;
+        return (await step.node.ownerOf(step.key))?.address;
+      },
+    }),
+  },
+});
+export const player: "x" | "o" | undefined = offlineKey(games, { state: { player: "o" } }).state?.player;
+// @ts-expect-error
+offlineKey(games, { state: { player: "y" } });
+// @ts-expect-error
+keyState({ initial: {}, onMessage: (state) => state });
+export const codeOf = (error: client.HedgerowError): string | undefined => error.rejection?.code;
+`;
 const WRONG = `
 import { Hedgerow } from "hedgerow";
 import { createClient } from "hedgerow/client";
@@ -44,7 +96,7 @@ await createClient({ addresses: "" }).get({ kee: "k" });
 const NEWEST = join(ROOT, "node_modules/.bin/tsc");
 const FORMER = { "5.4": "5.4.5", ...(LONG && { "5.8": "5.8.3", "6.0": "6.0.3" }) };
 const compilerOf = (version: string) => `node_modules/typescript-${version}/bin/tsc`;
-const BOTH = ["library.ts", "client.ts", "common.cts", "small.cts", "mixed.ts"];
+const BOTH = ["library.ts", "client.ts", "common.cts", "small.cts", "mixed.ts", "states.ts"];
 
 test(
   "strict programs pass the type check of old and new compilers, and so do the programs of each release",
@@ -66,6 +118,7 @@ test(
       COMMON_JS.replace("/client", "-client").replace("/testing", "-client/testing"),
     );
     await project.write("mixed.ts", MIXED);
+    await project.write("states.ts", STATES);
     await project.write("wrong.ts", WRONG);
 
     let checks = 0;

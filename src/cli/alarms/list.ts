@@ -56,7 +56,8 @@ export default command({
       } else {
         if (prefixes.length === 0) stderr.write("there are no state prefixes, so no alarm rings\n");
         if (counts?.prefixes.length) stdout.write(`${alarmCountsTable(counts.prefixes)}\n`);
-        if (counts?.partial) stderr.write("the leader still reads the alarms: counts may rise\n");
+        if (counts?.partial)
+          stderr.write("the counts are estimates: the leader does not have all alarms in memory\n");
         const none = `no alarm is ${phases.map(alarmPhaseName).join(" or ")}`;
         await printPages(context, cellsOf(pages), { json, columns: ALARM_COLUMNS, none });
       }

@@ -52,7 +52,10 @@ function checkOwners(members: readonly Member[]): Finding[] {
 function checkCounts({ prefixes, partial }: AlarmCountsResponse): Finding[] {
   const problems = prefixes.flatMap(problemsOf);
   if (problems.length > 0) return problems;
-  if (partial) return [passed("alarms", "warning: the leader still reads them: try again soon")];
+  if (partial) {
+    const problem = "the leader does not have all in memory, so its counts are estimates";
+    return [passed("alarms", `warning: ${problem}: check with "hedgerow alarms"`)];
+  }
   const pending = prefixes.reduce((sum, each) => sum + each.pending, 0);
   return [passed("alarms", `${pending} pending, none late or failed`)];
 }

@@ -48,6 +48,10 @@ type AttachConfig struct {
 	// nothing and owns nothing, but tasks and observers can be added. A refusal, such as that of a node without --attach, is
 	// logged and tried again. Tasks and observers that the node does not support are logged, and go on waiting.
 	Background bool
+	// Handles the messages of [Client.SendToOwner] for the keys under these prefixes, in place of OnKey. Each such key has a
+	// stored state and an alarm. [Attach] fails with [ErrInvalidArgument] for a state's type that JSON cannot store, with
+	// [ErrNotFound] if the cluster lacks a prefix, and with [ErrNotSupported] at a node before release 0.6.0.
+	KeyStates KeyStates
 }
 
 // AttachedNode is a client whose process leads, owns keys and handles messages in the place of one node. It outlasts
@@ -55,13 +59,14 @@ type AttachConfig struct {
 //
 // Of the processes that are attached to one node, one can lead and one can own keys. The others stand by. A process is
 // a candidate for the leadership while it has OnSend or a [AttachedNode.WhileLeader] task. It is one for keys while it
-// has OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
+// has KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
 //
-// A panic in a handler, task or observer is not recovered, as in any goroutine.
+// A panic in a handler, task or observer is not recovered, as in any goroutine. Only the step of a [KeyState] fails instead.
 type AttachedNode struct {
 	*Client
 
 	config      AttachConfig
+	states      stateHandlers
 	members     memberList
 	turns       keyTurns
 	outages     outageLog
@@ -101,7 +106,12 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	if err != nil {
 		return nil, err
 	}
-	n := newAttachedNode(client, config)
+	states, failure := config.KeyStates.prepare(client.logger)
+	if failure != nil {
+		client.Close()
+		return nil, failure
+	}
+	n := newAttachedNode(client, config, states)
 	go n.stayAttached()
 	if config.Background {
 		return n, nil
@@ -130,9 +140,9 @@ func (n *AttachedNode) awaitEstablished(ctx context.Context) *Error {
 	}
 }
 
-func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
+func newAttachedNode(client *Client, config AttachConfig, states stateHandlers) *AttachedNode {
 	n := &AttachedNode{
-		Client: client, config: config, renewNow: make(chan struct{}, 1), refused: make(chan *Error, 1),
+		Client: client, config: config, states: states, renewNow: make(chan struct{}, 1), refused: make(chan *Error, 1),
 		established: make(chan struct{}), workEnded: make(chan struct{}), detached: make(chan struct{}),
 	}
 	n.leaving, n.startLeaving = context.WithCancelCause(context.Background())
@@ -144,7 +154,7 @@ func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
 	if config.OnSend != nil {
 		n.assume(&n.leads)
 	}
-	if config.OnKey != nil {
+	if config.OnKey != nil || len(states) > 0 {
 		n.assume(&n.owns)
 	}
 	client.detach = n.leave
@@ -181,14 +191,22 @@ func (n *AttachedNode) stayAttached() {
 }
 
 func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
-	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, &pb.AttachRequest{Process: n.worker})
+	request := &pb.AttachRequest{Process: n.worker, StateHandlers: n.states.declaration()}
+	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, request)
 	if failure != nil {
 		// An older node does not know the call. A newer one without the flag names it in its own error.
-		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0)
+		lacksPrefix := len(n.states) > 0 && !strings.Contains(failure.Message, pb.HedgerowServiceAttachProcedure)
+		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0 && !lacksPrefix)
 		if isUnknown && !strings.Contains(failure.Message, "--attach") {
 			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.endpoints[0].url)
 		}
 		return nil, failure
+	}
+	if len(n.states) > 0 && !settings.GetRunsSteps() {
+		// The node would pass the messages of these keys on without their states. After a failed Detach the attachment, which
+		// has no role yet, expires.
+		_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
+		return nil, newError(ErrNotSupported, nil, "%s cannot run the steps of KeyStates: update the node to release 0.6.0 or later", n.endpoints[0].url)
 	}
 	return settings, nil
 }

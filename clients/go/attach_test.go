@@ -58,6 +58,8 @@ func TestAttachToAnOlderReleaseNamesTheFlag(t *testing.T) {
 	defer stop()
 	expect(t, err, nil)
 	expectError(t, errOf(tryAttach(t.Context(), urls[0], hedgerow.AttachConfig{})), hedgerow.ErrNotSupported, "0.5.0 or later, with --attach")
+	withStates := hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"games/": games}}
+	expectError(t, errOf(tryAttach(t.Context(), urls[0], withStates)), hedgerow.ErrNotSupported, "with --attach")
 }
 
 func TestAttachWaitsForItsNodeUntilItsDeadline(t *testing.T) {

@@ -78,7 +78,7 @@ func (d *dispatcher) start(delivery *pb.Delivery) bool {
 func (d *dispatcher) admit(delivery *pb.Delivery) (handling, bool) {
 	n := d.process
 	handler, subject := n.config.handlerFor(delivery)
-	if handler == nil || !n.enterHandler() {
+	if (handler == nil && !isStep(delivery)) || !n.enterHandler() {
 		return handling{}, false
 	}
 	h := handling{delivery: delivery, handler: handler}
@@ -118,7 +118,7 @@ func (d *dispatcher) run(ctx context.Context, cancel context.CancelCauseFunc, de
 	if h.grant != nil {
 		ctx = claimContext{ctx, cancel, h.grant}
 	}
-	callDetectingGoexit(d.process.logger, handlerNames[h.delivery.Kind],
+	callDetectingGoexit(d.process.logger, handlerName(h.delivery),
 		func() { d.finish(h, d.handle(ctx, h)) },
 		func() { d.finish(h, failureResult(h.delivery.Number, errGoexit.Error())) })
 }
@@ -126,7 +126,8 @@ func (d *dispatcher) run(ctx context.Context, cancel context.CancelCauseFunc, de
 // handling is an accepted delivery, with all that it holds until its result.
 type handling struct {
 	delivery *pb.Delivery
-	handler  Handler
+	// A step does not use it.
+	handler Handler
 	// nil for a broadcast.
 	grant *attachedGrant
 	// Closes when the key's previous handlers have ended. nil without a key.
@@ -150,18 +151,37 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	if delivery.Callers != "" {
 		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
 	}
-	reply, err := h.handler(ctx, message)
+	var reply []byte
+	var change *pb.StepChange
+	var err error
+	if isStep(delivery) {
+		reply, change, err = d.process.states.run(ctx, delivery, d.process)
+	} else {
+		reply, err = h.handler(ctx, message)
+	}
 	err = usableError(err)
 	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
 		err = newError(ErrTooLarge, nil, "the reply has %d bytes: return at most %d", len(reply), limit)
 	}
-	if err != nil {
-		if !isInterruption(ctx, err) {
-			d.logFailure(delivery, err)
-		}
-		return failureResult(delivery.Number, err.Error())
+	result := handlerResult(delivery, reply, change, err)
+	if err != nil && result.Rejection == nil && !isInterruption(ctx, err) {
+		d.logFailure(delivery, err)
 	}
-	return &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Reply{Reply: reply}}
+	return result
+}
+
+func isStep(delivery *pb.Delivery) bool {
+	return delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_KEY && delivery.Step != nil
+}
+
+func handlerName(delivery *pb.Delivery) string {
+	switch {
+	case !isStep(delivery):
+		return handlerNames[delivery.Kind]
+	case delivery.Step.IsAlarm:
+		return "OnAlarm"
+	}
+	return "OnMessage"
 }
 
 var handlerNames = map[pb.DeliveryKind]string{
@@ -171,7 +191,7 @@ var handlerNames = map[pb.DeliveryKind]string{
 }
 
 func (d *dispatcher) logFailure(delivery *pb.Delivery, err error) {
-	logger := d.process.logger.With("handler", handlerNames[delivery.Kind])
+	logger := d.process.logger.With("handler", handlerName(delivery))
 	if delivery.Key != "" {
 		logger = logger.With("key", delivery.Key)
 	}
@@ -206,6 +226,17 @@ func (config *AttachConfig) handlerFor(delivery *pb.Delivery) (Handler, subjectF
 		return config.OnKey, theShardOf(delivery.Key)
 	}
 	return nil, nil
+}
+
+// handlerResult returns the result of a handler that has run. change is nil unless the delivery is a step.
+func handlerResult(delivery *pb.Delivery, reply []byte, change *pb.StepChange, err error) *pb.DeliveryResult {
+	if err == nil {
+		return &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Reply{Reply: reply}, Change: change}
+	}
+	if result := rejectionResult(delivery, err); result != nil {
+		return result
+	}
+	return failureResult(delivery.Number, err.Error())
 }
 
 func refusal(delivery *pb.Delivery) *pb.DeliveryResult {

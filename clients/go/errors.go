@@ -35,6 +35,7 @@ const (
 	ErrNotSupported    Code = "not_supported"
 	ErrNoHandler       Code = "no_handler"
 	ErrHandlerFailed   Code = "handler_failed"
+	ErrRejected        Code = "rejected"
 	ErrOverloaded      Code = "overloaded"
 	ErrStopped         Code = "stopped"
 	ErrOtherCluster    Code = "other_cluster"
@@ -61,6 +62,8 @@ type Error struct {
 	Key, Current string
 	// Minimum time before a repeated call can succeed, if known.
 	RetryDelay time.Duration
+	// For ErrRejected: the code and text that the handler has given to [Reject].
+	Rejection Rejection
 
 	cause error
 	// For ErrConflict: a condition failed. Otherwise the write's id exists already.
@@ -147,6 +150,7 @@ func nodeError(message string, detail *pb.ErrorDetail) *Error {
 		Key:        detail.Key,
 		Current:    detail.GetCurrent(),
 		RetryDelay: time.Duration(detail.RetryDelayMs) * time.Millisecond,
+		Rejection:  Rejection{Code: detail.Rejection.GetCode(), Text: detail.Rejection.GetText()},
 		hasCurrent: detail.Current != nil,
 	}
 }

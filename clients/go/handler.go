@@ -3,7 +3,7 @@ package hedgerow
 import "context"
 
 // Handler handles one message, and returns the reply, which it must not change afterwards. After an error the sender gets
-// [ErrHandlerFailed] with the error's text, and the client logs a warning.
+// [ErrHandlerFailed] with the error's text, and the client logs a warning. To refuse a message, return [Reject].
 //
 // The context has the sender's deadline. It also ends when the sender stops waiting, when [Message.Held] is lost, and when
 // the node closes.

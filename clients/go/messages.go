@@ -26,7 +26,8 @@ func OnlySendTo(addresses ...string) BroadcastOption {
 	return func(r *pb.BroadcastRequest) { r.OnlySendTo = append([]string{}, addresses...) }
 }
 
-// Send sends a message to the leader's handler, at most once, and returns the reply.
+// Send sends a message to the leader's handler, at most once, and returns the reply. If the handler refuses the message,
+// the error is [ErrRejected].
 func (c *Client) Send(ctx context.Context, data []byte) ([]byte, error) {
 	response, err := call(ctx, c, policy{what: "Send", atMostOnce: true}, api.Send, &pb.SendRequest{Data: data})
 	return response.GetData(), err
@@ -34,7 +35,7 @@ func (c *Client) Send(ctx context.Context, data []byte) ([]byte, error) {
 
 // SendToOwner sends a message to the handler of a key's owner, at most once, and returns the reply. The nodes need
 // --shards. In a [Handler], pass its context on: the node then finds a cycle of keys that wait for each other, and
-// fails it with [ErrConflict] after 9/10 of the timeout.
+// fails it with [ErrConflict] after 9/10 of the timeout. If the handler refuses the message, the error is [ErrRejected].
 func (c *Client) SendToOwner(ctx context.Context, key string, data []byte) ([]byte, error) {
 	request := &pb.SendToOwnerRequest{Key: key, Data: data, Callers: callersOf(ctx)}
 	response, err := call(ctx, c, policy{what: "SendToOwner", atMostOnce: true}, api.SendToOwner, request)

@@ -81,7 +81,7 @@ func (r *renewer) renew() {
 	}
 	a := r.attachment
 	r.checkRole(&a.process.leads, "OnSend or WhileLeader")
-	r.checkRole(&a.process.owns, "OnKey, WhileOwner or ObserveOwned")
+	r.checkRole(&a.process.owns, "KeyStates, OnKey, WhileOwner or ObserveOwned")
 	request := r.newRequest()
 	a.process.blocks.watchFor(a.settings.Lease.AsDuration())
 	a.renewals.spawn(func() { r.send(request) })

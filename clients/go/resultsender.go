@@ -48,7 +48,7 @@ func (s *resultSender) take() (results []*pb.DeliveryResult) {
 	defer s.mu.Unlock()
 	bytes := 0
 	for _, result := range s.queued {
-		bytes += len(result.GetReply()) + len(result.GetFailure())
+		bytes += len(result.GetReply()) + len(result.GetFailure()) + len(result.Change.GetState())
 		if len(results) == maxResults || (len(results) > 0 && bytes > maxResultBytes) {
 			break
 		}
@@ -80,10 +80,12 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 	}
 }
 
-// withoutReplies replaces the replies that a proxy refuses. Repeating them would block all later results.
+// withoutReplies replaces the replies and states that a proxy refuses. Repeating them would block all later results.
 func withoutReplies(results []*pb.DeliveryResult, reason *Error) (replaced []*pb.DeliveryResult) {
 	for _, result := range results {
-		if len(result.GetReply()) > 0 {
+		if result.Change.GetState() != "" {
+			result = failureResult(result.Number, "the result of the step is too large, and nothing was stored: "+reason.Message)
+		} else if len(result.GetReply()) > 0 {
 			result = failureResult(result.Number, "the reply was not sent: "+reason.Message)
 		}
 		replaced = append(replaced, result)

@@ -53,6 +53,7 @@ type ruleCall struct {
 	Callbacks, Sleeps, FromNow          bool
 	Failures, Bytes                     int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
+	scriptOptions
 }
 
 type ruleFence struct{ Name, Token string }
@@ -152,6 +153,9 @@ func (s *ruleSession) run(command ruleCommand) {
 			if value, err := s.call(ctx, command.Number, command.Call); err == nil {
 				s.emit(ruleEvent{"event": "return", "number": command.Number, "value": value})
 			} else if errors.As(err, &failure) {
+				if rejection := failure.Rejection; errors.Is(err, hedgerow.ErrRejected) {
+					s.notice("rejected with " + rejection.Code + " and " + rejection.Text)
+				}
 				s.emit(ruleEvent{"event": "failure", "number": command.Number, "code": failure.Code, "message": failure.Message})
 			} else {
 				log.Fatal(err)
@@ -467,6 +471,7 @@ func (s *ruleSession) attach(ctx context.Context, c ruleCall) error {
 			return nil, errOf(message.Node.Put(ctx, c.HandlerPuts, "v", hedgerow.Fence(message.Held)))
 		}
 	}
+	c.addHandlersTo(&config)
 	config.Addresses, config.Transport = nil, s
 	node, err := hedgerow.Attach(ctx, s.config.Addresses[0], config)
 	if err == nil {

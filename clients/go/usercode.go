@@ -1,6 +1,6 @@
 package hedgerow
 
-// Calls of the user's functions. A panic stays a panic, but no other end of such a function harms the client.
+// Calls of the user's functions. Outside a step a panic stays a panic, but no other end of such a function harms the client.
 
 import (
 	"errors"

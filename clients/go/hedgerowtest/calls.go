@@ -52,6 +52,18 @@ func (n *Node) RevokeKey(key string) {
 	}
 }
 
+// RingAlarm runs the OnAlarm of a key now, whatever its alarm's time, and returns after the step's commit.
+//
+// The error is hedgerow.ErrNotFound if the key has no alarm, hedgerow.ErrNoHandler if no service has an OnAlarm for it, and
+// hedgerow.ErrHandlerFailed with the error of the attempt. It does not fail the test. Any goroutine may call RingAlarm.
+func (n *Node) RingAlarm(key string) error {
+	response, err := n.post("ring-alarm", key)
+	if err != nil && response.Code != "" {
+		return &hedgerow.Error{Code: response.Code, Message: err.Error()}
+	}
+	return err
+}
+
 // RunSchedule runs a schedule's job once, now, and returns the run when it has its Outcome. A failed job does not fail
 // the test.
 //
@@ -85,7 +97,8 @@ func (n *Node) runSchedule(name string) (*hedgerow.RunStatus, error) {
 
 // testResponse is the response of a route that only `hedgerow test-node` has.
 type testResponse struct {
-	// After a failure: the problem and its fix.
+	// After a failure: its code, and the problem with its fix.
+	Code    hedgerow.Code
 	Message string
 	// For a run of a schedule: its time.
 	Time time.Time
@@ -106,7 +119,7 @@ func (n *Node) post(route, argument string) (body testResponse, err error) {
 		return body, err
 	}
 	if strings.HasPrefix(body.Message, "no route") {
-		return body, errors.New("the command hedgerow is older than this client: install release 0.6.0 or later")
+		return testResponse{}, errors.New("the command hedgerow is older than this client: install release 0.6.0 or later")
 	}
 	return body, errors.New(body.Message)
 }

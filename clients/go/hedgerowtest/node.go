@@ -1,4 +1,4 @@
-// Package hedgerowtest starts real Hedgerow nodes for tests.
+// Package hedgerowtest starts real Hedgerow nodes for tests, and runs the steps of a key without a node.
 //
 //	func TestExport(t *testing.T) {
 //		node := hedgerowtest.Start(t)
@@ -32,6 +32,16 @@ type options struct{ attachFlags, flags []string }
 // Attach lets a service attach to the node, lead, and own the keys of 251 shards.
 func Attach() Option {
 	return func(o *options) { o.attachFlags = []string{"--attach", "--shards", "251"} }
+}
+
+// StatePrefixes gives the keys under these prefixes a state and an alarm, for AttachConfig.KeyStates. It implies [Attach].
+func StatePrefixes(prefixes ...string) Option {
+	return func(o *options) {
+		Attach()(o)
+		for _, prefix := range prefixes {
+			o.flags = append(o.flags, "--state-prefix="+prefix)
+		}
+	}
 }
 
 // Flags adds flags of `hedgerow serve`, as in Flags("--keep-versions", "1").

@@ -1,0 +1,14 @@
+// Package offline gives the package hedgerowtest the client's code for steps, which is no public API.
+package offline
+
+import (
+	"context"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Run runs one step, and returns the result that a node would get.
+type Run func(context.Context, *pb.Delivery) *pb.DeliveryResult
+
+// Prepare checks a hedgerow.KeyState as Attach does. The package hedgerow sets this variable.
+var Prepare func(keyState any) (Run, error)

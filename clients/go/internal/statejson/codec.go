@@ -1,0 +1,207 @@
+// Package statejson converts a key's state between JSON and a Go type. It adds three things to encoding/json: the
+// initial values of absent fields, the survival of fields that the type lacks, and an error for a value that would not
+// come back as it is.
+//
+// The text of each error continues a sentence about the state, as in "is no JSON object: …", and has no stored value.
+package statejson
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// Codec converts the states of one type. It is safe for concurrent use.
+type Codec[T any] struct {
+	traits  traits
+	initial string
+	// The members of the initial state that a stored state gets if it lacks them. None for a map, whose deleted entries
+	// must not come back.
+	defaults []*node
+	// The fields with a default that encoding/json may omit. Each state has them, or a zero would become the default.
+	explicit []field
+}
+
+// New returns the codec for the type of an initial state. It fails if JSON cannot store that type or value.
+func New[T any](initial T) (*Codec[T], error) {
+	c, t := &Codec[T]{}, reflect.TypeFor[T]()
+	if t.Kind() != reflect.Struct && t.Kind() != reflect.Map {
+		return nil, fmt.Errorf("has the type %v: use a struct or a map", t)
+	}
+	if found := c.traits.inspect(t, map[reflect.Type]bool{}); found != nil {
+		return nil, found
+	}
+	hasFields := t.Kind() == reflect.Struct && !convertsItself(t)
+	if hasFields && len(fieldsOf(t).stored) == 0 && len(fieldsOf(t).unstored) > 0 {
+		return nil, errors.New("has only unexported fields, which JSON does not store: begin their names with a capital letter")
+	}
+	text, err := c.Encode(&initial)
+	if err != nil {
+		return nil, err
+	}
+	if t.Kind() == reflect.Struct {
+		c.explicit = explicitFields(reflect.ValueOf(initial), parse(text))
+		text = c.withExplicitFields(text, reflect.ValueOf(&initial).Elem())
+		c.defaults = parse(text).members
+	}
+	c.initial = text
+	return c, c.checkDecodes(text)
+}
+
+func explicitFields(initial reflect.Value, encoded *node) (explicit []field) {
+	if convertsItself(initial.Type()) {
+		for _, member := range encoded.members {
+			explicit = append(explicit, field{name: member.name})
+		}
+		return explicit
+	}
+	for _, f := range fieldsOf(initial.Type()).stored {
+		value := f.in(initial)
+		// "omitempty" omits an empty map, but a handler needs it: it cannot write to a nil map.
+		hasDefault := encoded.member(f.name) != nil || (value.IsValid() && !value.IsZero())
+		if hasDefault && (f.isOptional || f.isBehindPointer) {
+			explicit = append(explicit, f)
+		}
+	}
+	return explicit
+}
+
+// Initial returns the JSON of the initial state.
+func (c *Codec[T]) Initial() string { return c.initial }
+
+// Encode returns a state's JSON, which is an object. It fails if the state would not come back as it is.
+func (c *Codec[T]) Encode(state *T) (string, error) {
+	text, err := c.marshal(state)
+	// encoding/json replaces the invalid bytes of a string.
+	mayBeReplaced := strings.Contains(text, `\ufffd`) || strings.Contains(text, "\ufffd")
+	if err != nil || mayBeReplaced || c.traits.hasAny || c.traits.hasUnstored {
+		if found := (search{}).find(reflect.ValueOf(state)); found != nil {
+			return "", found
+		}
+	}
+	return text, err
+}
+
+// marshal is Encode without the search for misfits.
+func (c *Codec[T]) marshal(state *T) (string, error) {
+	text, err := encode(state)
+	value := reflect.ValueOf(state).Elem()
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("cannot be encoded (%w): store a value that JSON can hold", err)
+	case text == "null" && value.Kind() == reflect.Map:
+		return "{}", nil
+	case text[0] != '{':
+		return "", errors.New("is no JSON object: make it a field of a struct")
+	case !utf8.ValidString(text): // as from a json.RawMessage
+		return "", errors.New("has JSON that is not UTF-8: store binary data as []byte")
+	}
+	return c.withExplicitFields(text, value), nil
+}
+
+func (c *Codec[T]) withExplicitFields(text string, state reflect.Value) string {
+	if len(c.explicit) == 0 {
+		return text
+	}
+	encoded := parse(text)
+	for _, f := range c.explicit {
+		if encoded.member(f.name) == nil {
+			text = withMember(text, quote(f.name)+":"+omittedText(f, state))
+		}
+	}
+	return text
+}
+
+// omittedText returns the JSON of a field that encoding/json has omitted. Where it has none, null decodes to the zero value.
+func omittedText(f field, state reflect.Value) string {
+	if f.index == nil {
+		return "null"
+	}
+	value := f.in(state)
+	if !value.IsValid() || !value.CanInterface() {
+		return "null"
+	}
+	text, err := encode(value.Addr().Interface())
+	if err != nil {
+		return "null"
+	}
+	isScalar := value.Kind() == reflect.String || value.Kind() == reflect.Bool || value.CanInt() || value.CanUint() || value.CanFloat()
+	if f.isQuoted && isScalar && !convertsItself(f.typ) {
+		return quote(text)
+	}
+	return text
+}
+
+// decode is encoding/json's part of Load.
+func (c *Codec[T]) decode(text string) (*T, error) {
+	state := new(T)
+	if !c.traits.hasAny {
+		return state, json.Unmarshal([]byte(text), state)
+	}
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(state); err != nil {
+		return nil, err
+	}
+	restoreFloats(reflect.ValueOf(state))
+	return state, nil
+}
+
+// checkDecodes fails for a state that no later step could load.
+func (c *Codec[T]) checkDecodes(text string) error {
+	if _, err := c.decode(text); err != nil {
+		return fmt.Errorf("%s: let the type decode what it encodes", decodingProblem(err))
+	}
+	return nil
+}
+
+// decodingProblem describes a decoder's error without the value that the standard library's errors quote.
+func decodingProblem(err error) string {
+	var wrongType *json.UnmarshalTypeError
+	var wrongTime *time.ParseError
+	switch {
+	case errors.As(err, &wrongType):
+		kind, _, _ := strings.Cut(wrongType.Value, " ")
+		return fmt.Sprintf("has a JSON %s in the field %.*q, which does not fit the type %v", kind, maxPathLength, wrongType.Field, wrongType.Type)
+	case errors.As(err, &wrongTime):
+		return "has a time that is not in the form of RFC 3339"
+	case strings.HasPrefix(err.Error(), "json: invalid "):
+		return `has a value that does not fit a json.Number, or a field with the option "string"`
+	}
+	return fmt.Sprintf("does not fit its type (%v)", err)
+}
+
+// LargestField returns the name of the longest member in a state's JSON, which must have one.
+func LargestField(text string) string {
+	size := func(member *node) int { return len(member.quotedName) + len(member.text) }
+	largest := slices.MaxFunc(parse(text).members, func(a, b *node) int { return cmp.Compare(size(a), size(b)) })
+	return fmt.Sprintf("%.*s", maxPathLength, largest.name)
+}
+
+// encode is json.Marshal without the escapes for HTML, which would make a state up to six times as large.
+func encode(value any) (string, error) {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return strings.TrimSuffix(text.String(), "\n"), err
+}
+
+func quote(text string) string {
+	quoted, _ := encode(text) // each string has an encoding
+	return quoted
+}
+
+// withMember appends a member to an object.
+func withMember(object, member string) string {
+	if object == "{}" {
+		return "{" + member + "}"
+	}
+	return object[:len(object)-1] + "," + member + "}"
+}

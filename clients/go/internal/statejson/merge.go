@@ -1,0 +1,127 @@
+package statejson
+
+import (
+	"reflect"
+	"slices"
+)
+
+// merger applies a step's changes to the stored JSON, so all else stays as it is. Its methods take three forms of one
+// value: the stored one, and the type's encodings before and after the step.
+type merger struct {
+	// Paths of the stored fields that the result lacks, although the step could not see them. A list's elements and a
+	// map's entries are "*".
+	lost []string
+}
+
+// merge takes a nil before if the encoding has omitted the value.
+func (m *merger) merge(stored, before, after *node, path string) string {
+	switch {
+	case before != nil && before.text == after.text:
+		return stored.text
+	case stored.isObject() && after.isObject():
+		return m.mergeObjects(stored, before, after, path)
+	case stored.isList() && before.isList() && after.isList() && len(stored.elements) <= len(before.elements):
+		return m.mergeLists(stored.elements, before.elements, after.elements, joinPath(path, "*"))
+	}
+	return after.text
+}
+
+// mergeObjects keeps the members that the step has not seen. A member that only before has was removed, or zeroed under
+// "omitempty".
+func (m *merger) mergeObjects(stored, before, after *node, path string) string {
+	var members []string
+	for _, member := range after.members {
+		if old := stored.member(member.name); old != nil {
+			members = append(members, old.withText(m.merge(old, before.member(member.name), member, stored.pathOf(old, path))))
+		} else {
+			members = append(members, member.withText(member.text))
+		}
+	}
+	for _, old := range stored.members {
+		seen := before.member(old.name)
+		switch {
+		case after.member(old.name) != nil:
+		case seen == nil:
+			members = append(members, old.withText(old.text))
+		case !stored.isMap() && old.typ != nil && old.typ.Kind() == reflect.Struct && old.isObject():
+			// The step has zeroed a struct with "omitzero", and has not removed it.
+			if rest := m.mergeObjects(old, seen, &node{}, stored.pathOf(old, path)); rest != "{}" {
+				members = append(members, old.withText(rest))
+			}
+		}
+	}
+	return objectOf(members)
+}
+
+// mergeLists gives each unchanged element its stored text, also at another position. A changed element cannot be told from
+// a new one, so it has only the fields of its type.
+func (m *merger) mergeLists(stored, before, after []*node, path string) string {
+	origins := originsOf(before, after)
+	elements, isKept := make([]string, len(after)), make([]bool, len(before))
+	remaining := map[string]bool{}
+	for i, element := range after {
+		elements[i], remaining[element.text] = element.text, true
+		if origin := origins[i]; origin >= 0 && origin < len(stored) && (element.isObject() || element.isList()) {
+			elements[i], isKept[origin] = stored[origin].text, true
+		}
+	}
+	hasNew := slices.Contains(origins, -1)
+	for i := range stored {
+		// Otherwise the step has certainly removed the element. Of two that look equal, it may have removed the other.
+		if !isKept[i] && (hasNew || remaining[before[i].text]) {
+			m.noteLost(stored[i], before[i], path)
+		}
+	}
+	return listOf(elements)
+}
+
+// originsOf returns for each element of after the position of an equal one in before, or -1. It uses each position once.
+// Equal elements at the start and at the end of both lists belong together, and the others keep their order.
+func originsOf(before, after []*node) []int {
+	origins := make([]int, len(after))
+	start, beforeEnd, afterEnd := 0, len(before), len(after)
+	for start < min(beforeEnd, afterEnd) && before[start].text == after[start].text {
+		origins[start] = start
+		start++
+	}
+	for start < min(beforeEnd, afterEnd) && before[beforeEnd-1].text == after[afterEnd-1].text {
+		beforeEnd, afterEnd = beforeEnd-1, afterEnd-1
+		origins[afterEnd] = beforeEnd
+	}
+	unused := map[string][]int{}
+	for i := start; i < beforeEnd; i++ {
+		unused[before[i].text] = append(unused[before[i].text], i)
+	}
+	for i := start; i < afterEnd; i++ {
+		origins[i] = -1
+		if positions := unused[after[i].text]; len(positions) > 0 {
+			origins[i], unused[after[i].text] = positions[0], positions[1:]
+		}
+	}
+	return origins
+}
+
+// noteLost notes all fields of a stored value that its type lacks.
+func (m *merger) noteLost(stored, before *node, path string) {
+	for _, member := range stored.members {
+		memberPath := stored.pathOf(member, path)
+		if seen := before.member(member.name); seen != nil || member.typ != nil {
+			m.noteLost(member, seen, memberPath)
+		} else if !slices.Contains(m.lost, memberPath) {
+			m.lost = append(m.lost, memberPath)
+		}
+	}
+	for i, element := range stored.elements {
+		if before != nil && i < len(before.elements) {
+			m.noteLost(element, before.elements[i], joinPath(path, "*"))
+		}
+	}
+}
+
+// pathOf returns the path of a member, from that of its object. The keys of a map are data, and stay out of the log.
+func (n *node) pathOf(member *node, path string) string {
+	if n.isMap() {
+		return joinPath(path, "*")
+	}
+	return joinPath(path, member.name)
+}

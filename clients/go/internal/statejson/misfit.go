@@ -1,0 +1,133 @@
+package statejson
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// Maximum characters of a field's path in an error. The keys of a map may be long.
+	maxPathLength = 100
+	// Maximum depth of a value. It ends the search in a value that contains itself.
+	maxDepth = 1000
+
+	ignoreFix = "tag the field `json:\"-\"` if it need not be stored"
+)
+
+// misfit is a value or type that JSON would not restore. Its text continues a sentence about the state.
+type misfit struct {
+	// Leads from the state to the value, as in "moves.3.score".
+	path      string
+	what, fix string
+}
+
+func (m *misfit) Error() string {
+	if m.path == "" {
+		return fmt.Sprintf("has %s: %s", strings.TrimSuffix(m.what, ","), m.fix)
+	}
+	return fmt.Sprintf("has %s in the field %.*q: %s", m.what, maxPathLength, m.path, m.fix)
+}
+
+// under moves a misfit into a field or element.
+func (m *misfit) under(name string) *misfit {
+	m.path = joinPath(name, m.path)
+	return m
+}
+
+func joinPath(outer, inner string) string {
+	if outer == "" || inner == "" {
+		return outer + inner
+	}
+	return outer + "." + inner
+}
+
+// search is a position of the search for a misfit.
+type search struct {
+	depth int
+	// Whether an interface holds the value, which then comes back as a map, slice, string, number or bool.
+	isInAny bool
+}
+
+// find returns the first value that JSON would refuse, drop or change, or nil.
+func (s search) find(v reflect.Value) *misfit {
+	if s.depth++; s.depth > maxDepth {
+		return &misfit{what: fmt.Sprintf("a cycle, or more than %d levels,", maxDepth), fix: "refer to other values by their ids"}
+	}
+	if !v.IsValid() {
+		return nil
+	}
+	if s.isInAny && losesTypeInAny(v.Type()) {
+		return &misfit{what: fmt.Sprintf("a %v as any, which JSON would restore as another type,", v.Type()), fix: "declare its type"}
+	}
+	if convertsItself(v.Type()) || isBytes(v.Type()) {
+		return nil
+	}
+	switch v.Kind() {
+	case reflect.Float32, reflect.Float64:
+		if number := v.Float(); math.IsNaN(number) || math.IsInf(number, 0) {
+			return &misfit{what: fmt.Sprint(number), fix: "store a finite number"}
+		}
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			return &misfit{what: "a string that is not UTF-8", fix: "store binary data as []byte"}
+		}
+	case reflect.Interface:
+		s.isInAny = true
+		return s.find(v.Elem())
+	case reflect.Pointer:
+		return s.find(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			if found := s.find(v.Index(i)); found != nil {
+				return found.under(strconv.Itoa(i))
+			}
+		}
+	case reflect.Map:
+		return s.findInMap(v)
+	case reflect.Struct:
+		return s.findInStruct(v)
+	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+		return unsupportedType(v.Type())
+	}
+	return nil
+}
+
+func (s search) findInMap(v reflect.Value) *misfit {
+	for key, element := range v.Seq2() {
+		if found := s.find(key); found != nil {
+			return found
+		}
+		if found := s.find(element); found != nil {
+			return found.under(fmt.Sprint(key))
+		}
+	}
+	return nil
+}
+
+func (s search) findInStruct(v reflect.Value) *misfit {
+	fields := fieldsOf(v.Type())
+	for _, f := range fields.unstored {
+		if value := f.in(v); value.IsValid() && !value.IsZero() {
+			return &misfit{path: f.name, what: "a value that JSON would drop", fix: "export the field under a name of its own, or " + ignoreFix}
+		}
+	}
+	for _, f := range fields.stored {
+		if found := s.find(f.in(v)); found != nil {
+			return found.under(f.name)
+		}
+	}
+	return nil
+}
+
+func losesTypeInAny(t reflect.Type) bool {
+	return (isBytes(t) || t.Kind() == reflect.Struct || convertsItself(t)) && t != reflect.TypeFor[json.RawMessage]()
+}
+
+func isBytes(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
+}

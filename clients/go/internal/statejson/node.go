@@ -1,0 +1,118 @@
+package statejson
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"strings"
+)
+
+// node is a JSON value that keeps its text, and the order of its members.
+type node struct {
+	// The value's JSON, without white space.
+	text     string
+	elements []*node
+	members  []*node
+	byName   map[string]*node
+
+	// For a member of an object: its name, and that name as the text has it.
+	name, quotedName string
+	// After bind: the Go type that takes the value. nil if the type lacks the field, and inside a value that has no
+	// declared fields.
+	typ reflect.Type
+}
+
+// parseObject returns nil unless the text is a JSON object.
+func parseObject(text string) *node {
+	var compact bytes.Buffer
+	if json.Compact(&compact, []byte(text)) != nil || compact.Bytes()[0] != '{' {
+		return nil
+	}
+	return parse(compact.String())
+}
+
+// parse returns the value at the start of a valid JSON text without white space.
+func parse(text string) *node {
+	if text[0] != '{' && text[0] != '[' {
+		return &node{text: text[:scalarLength(text)]}
+	}
+	n, end := &node{}, 1
+	for text[end] != '}' && text[end] != ']' {
+		if text[end] == ',' {
+			end++
+		}
+		if text[0] == '[' {
+			element := parse(text[end:])
+			n.elements, end = append(n.elements, element), end+len(element.text)
+			continue
+		}
+		quotedName := text[end : end+scalarLength(text[end:])]
+		end += len(quotedName) + len(":")
+		member := parse(text[end:])
+		member.quotedName, member.name, end = quotedName, unquote(quotedName), end+len(member.text)
+		n.add(member)
+	}
+	n.text = text[:end+1]
+	return n
+}
+
+func scalarLength(text string) int {
+	if text[0] != '"' {
+		return strings.IndexAny(text, ",]}")
+	}
+	end := 1
+	for ; text[end] != '"'; end++ {
+		if text[end] == '\\' {
+			end++
+		}
+	}
+	return end + 1
+}
+
+func unquote(quoted string) string {
+	name := quoted[1 : len(quoted)-1]
+	if strings.Contains(name, `\`) {
+		_ = json.Unmarshal([]byte(quoted), &name) // the text is valid
+	}
+	return name
+}
+
+// add adds a member. Of two with one name the last counts, as in all clients.
+func (n *node) add(member *node) {
+	if earlier := n.member(member.name); earlier != nil {
+		*earlier = *member
+		return
+	}
+	if n.byName == nil {
+		n.byName = map[string]*node{}
+	}
+	n.members, n.byName[member.name] = append(n.members, member), member
+}
+
+// member returns nil if there is none, also if n is nil.
+func (n *node) member(name string) *node {
+	if n == nil {
+		return nil
+	}
+	return n.byName[name]
+}
+
+func (n *node) isObject() bool { return n != nil && n.text[0] == '{' }
+
+func (n *node) isList() bool { return n != nil && n.text[0] == '[' }
+
+// isMap reports whether bind has found a Go map for the value.
+func (n *node) isMap() bool {
+	t := n.typ
+	for t != nil && t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t != nil && t.Kind() == reflect.Map
+}
+
+// withText returns the member's JSON with another value.
+func (n *node) withText(text string) string { return n.quotedName + ":" + text }
+
+func objectOf(members []string) string { return "{" + strings.Join(members, ",") + "}" }
+
+func listOf(elements []string) string { return "[" + strings.Join(elements, ",") + "]" }

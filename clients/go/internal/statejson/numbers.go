@@ -1,0 +1,76 @@
+package statejson
+
+import (
+	"encoding/json"
+	"math"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// From this size on, a float64 no longer holds each integer.
+const minUnsafeInteger = 1 << 53
+
+// isUnsafeInteger reports whether a JSON value is an integer that a float64 may round.
+func isUnsafeInteger(text string) bool {
+	if strings.Trim(text, "-0123456789") != "" {
+		return false
+	}
+	number, _ := strconv.ParseFloat(text, 64) // beyond its range the result is infinite
+	return math.Abs(number) >= minUnsafeInteger
+}
+
+// isRoundedByFloat reports whether a JSON value is an integer that a float64 would encode with other digits.
+func isRoundedByFloat(text string) bool {
+	number, _ := strconv.ParseFloat(text, 64)
+	return isUnsafeInteger(text) && strconv.FormatFloat(number, 'f', -1, 64) != text
+}
+
+// restoreFloats follows a decoding with UseNumber. In each value of the type any it replaces the numbers by float64, as
+// Go programs expect, except for unsafe integers.
+func restoreFloats(v reflect.Value) {
+	if !v.IsValid() || convertsItself(v.Type()) {
+		return
+	}
+	switch v.Kind() {
+	case reflect.Interface:
+		if !v.IsNil() {
+			v.Set(reflect.ValueOf(withFloats(v.Interface())))
+		}
+	case reflect.Pointer:
+		restoreFloats(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			restoreFloats(v.Index(i))
+		}
+	case reflect.Map:
+		settable := reflect.New(v.Type().Elem()).Elem()
+		for key, element := range v.Seq2() {
+			settable.Set(element)
+			restoreFloats(settable)
+			v.SetMapIndex(key, settable)
+		}
+	case reflect.Struct:
+		for _, f := range fieldsOf(v.Type()).stored {
+			restoreFloats(f.in(v))
+		}
+	}
+}
+
+func withFloats(decoded any) any {
+	switch decoded := decoded.(type) {
+	case json.Number:
+		if number, err := decoded.Float64(); err == nil && !isUnsafeInteger(string(decoded)) {
+			return number
+		}
+	case []any:
+		for i, element := range decoded {
+			decoded[i] = withFloats(element)
+		}
+	case map[string]any:
+		for name, element := range decoded {
+			decoded[name] = withFloats(element)
+		}
+	}
+	return decoded
+}

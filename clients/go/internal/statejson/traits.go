@@ -1,0 +1,76 @@
+package statejson
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+)
+
+var conversions = []reflect.Type{
+	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[json.Unmarshaler](),
+	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
+}
+
+// convertsItself reports whether a type has methods that encoding/json calls, so its fields say nothing about its JSON.
+func convertsItself(t reflect.Type) bool {
+	pointer := reflect.PointerTo(t)
+	return pointer.NumMethod() > 0 && slices.ContainsFunc(conversions, pointer.Implements)
+}
+
+// traits says which checks the values of a state's type need. Most types need none.
+type traits struct {
+	// Some field has the type any.
+	hasAny bool
+	// Some struct has a field that JSON does not store.
+	hasUnstored bool
+	// Some value may have an encoding that does not decode.
+	mayNotDecode bool
+}
+
+// inspect adds the traits of t. It returns the first field that JSON can never store.
+func (r *traits) inspect(t reflect.Type, seen map[reflect.Type]bool) *misfit {
+	if seen[t] || t == reflect.TypeFor[time.Time]() {
+		return nil
+	}
+	seen[t] = true
+	if convertsItself(t) {
+		r.mayNotDecode = true
+		return nil
+	}
+	switch t.Kind() {
+	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+		return unsupportedType(t)
+	case reflect.Interface:
+		if t.NumMethod() > 0 {
+			return unsupportedType(t)
+		}
+		r.hasAny = true
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return r.inspect(t.Elem(), seen)
+	case reflect.Map:
+		key := reflect.Zero(t.Key())
+		if convertsItself(key.Type()) {
+			r.mayNotDecode = true
+		} else if key.Kind() != reflect.String && !key.CanInt() && !key.CanUint() {
+			return unsupportedType(t)
+		}
+		return r.inspect(t.Elem(), seen)
+	case reflect.Struct:
+		fields := fieldsOf(t)
+		r.hasUnstored = r.hasUnstored || len(fields.unstored) > 0
+		for _, f := range fields.stored {
+			r.mayNotDecode = r.mayNotDecode || f.isBehindPointer // encoding/json cannot set an unexported pointer
+			if found := r.inspect(f.typ, seen); found != nil {
+				return found.under(f.name)
+			}
+		}
+	}
+	return nil
+}
+
+func unsupportedType(t reflect.Type) *misfit {
+	return &misfit{what: fmt.Sprintf("the type %v, which JSON cannot restore,", t), fix: "change the type, or " + ignoreFix}
+}

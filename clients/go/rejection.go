@@ -1,0 +1,67 @@
+package hedgerow
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+const (
+	// Maximum characters of a rejection's code, which goes into headers and log lines unchanged.
+	maxRejectionCode = 64
+	// Maximum characters of a rejection's text, as of a handler's error.
+	maxRejectionText = 500
+)
+
+// Rejection is a handler's refusal of a message. The sender finds it in [Error.Rejection].
+type Rejection struct {
+	// The handler's own code, such as "not_your_turn".
+	Code string
+	// The handler's text for people. May be empty.
+	Text string
+}
+
+// Reject returns the error with which OnKey, OnSend or [KeyState.OnMessage] refuses a message. The handler may wrap it.
+// The sender gets [ErrRejected], with the code and the text in [Error.Rejection]. No log or alert counts a failure.
+//
+// The code has 1 to 64 letters, digits, "_", "-" and ".". For another one the result is [ErrInvalidArgument], so the
+// handler fails. The text is cut to 500 characters.
+//
+// A rejection is an ordinary failure in OnBroadcast and OnAlarm. So is an ErrRejected that a handler has received from
+// another key: call Reject to pass it on.
+func Reject(code, text string) error {
+	if code == "" || len(code) > maxRejectionCode || strings.ContainsFunc(code, isInvalidInCode) {
+		return usageError(`the code of a rejection is invalid: give 1 to %d letters, digits, "_", "-" and ".", such as "not_your_turn"`, maxRejectionCode)
+	}
+	rejection, message := Rejection{code, fmt.Sprintf("%.*s", maxRejectionText, strings.ToValidUTF8(text, "\ufffd"))}, code
+	if text != "" {
+		message += ": " + rejection.Text
+	}
+	return ownRejection{&Error{Code: ErrRejected, Message: message, Rejection: rejection}}
+}
+
+func isInvalidInCode(c rune) bool {
+	return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '-' || c == '.')
+}
+
+// ownRejection is the result of Reject. It wraps the sender's error, so a test that calls a handler can check for that.
+type ownRejection struct{ forSender *Error }
+
+func (r ownRejection) Error() string { return r.forSender.Message }
+
+func (r ownRejection) Unwrap() error { return r.forSender }
+
+// rejectionResult returns nil, unless a handler's error rejects a message whose sender can be refused.
+func rejectionResult(delivery *pb.Delivery, err error) *pb.DeliveryResult {
+	var own ownRejection
+	if delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_BROADCAST || delivery.Step.GetIsAlarm() || !errors.As(err, &own) {
+		return nil
+	}
+	rejection := own.forSender.Rejection
+	return &pb.DeliveryResult{
+		Number: delivery.Number, Result: &pb.DeliveryResult_Failure{Failure: own.Error()},
+		Rejection: &pb.Rejection{Code: rejection.Code, Text: rejection.Text},
+	}
+}

@@ -1,0 +1,123 @@
+package hedgerow
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+
+	pb "hedgerow/hedgerowv1"
+	"hedgerow/internal/offline"
+	"hedgerow/internal/statejson"
+)
+
+// Maximum lost fields of one prefix that get a warning. Stored names may be data, so their number has no other limit.
+const maxLostFields = 100
+
+// stepRunner runs the steps of one KeyState. It keeps no state between steps.
+type stepRunner[T any] struct {
+	handlers KeyState[T]
+	codec    *statejson.Codec[T]
+	logger   *slog.Logger
+
+	mu sync.Mutex
+	// The lost fields that have had their warning.
+	lostFields map[string]bool
+}
+
+// run decodes the state, calls the handler, and returns what the node must commit. A panic is an error: the step has
+// stored nothing, and a stored alarm would otherwise end one process after another.
+func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *AttachedNode) (reply []byte, change *pb.StepChange, err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			r.logger.Error("a step has panicked", "key", delivery.Key, "error", value, "stack", string(debug.Stack()))
+			reply, change, err = nil, nil, fmt.Errorf("panic: %v", value)
+		}
+	}()
+	stored := r.codec.Initial()
+	if delivery.Step.State != nil {
+		stored = *delivery.Step.State
+	}
+	loaded, err := r.codec.Load(stored)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the stored state of %q %v", delivery.Key, err)
+	}
+	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
+		return reply, change, err
+	}
+	if change.State, err = r.changedState(delivery, loaded); err != nil {
+		return nil, nil, fmt.Errorf("the new state of %q %v", delivery.Key, err)
+	}
+	if change.State == nil && delivery.Step.State == nil && change.AlarmInMs != nil {
+		change.State = &stored // the node drops an alarm without a state
+	}
+	return reply, change, nil
+}
+
+// callHandler returns a change without the state.
+func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, node *AttachedNode, state *T) (reply []byte, _ *pb.StepChange, err error) {
+	step := &Step{
+		Key: delivery.Key, Attempt: int(delivery.Attempt), Node: node, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
+		logger: r.logger, lacksOnAlarm: r.handlers.OnAlarm == nil,
+	}
+	defer step.end() // also after a panic
+	if delivery.Step.IsAlarm {
+		err = r.handlers.OnAlarm(ctx, state, step)
+	} else {
+		if pending := delivery.Step.AlarmTime; pending != nil {
+			step.AlarmTime = pending.AsTime()
+		}
+		reply, err = r.handlers.OnMessage(ctx, state, delivery.Data, step)
+	}
+	change, misuse := step.end()
+	switch {
+	case misuse != nil:
+		return nil, nil, misuse
+	case err != nil:
+		return nil, nil, err
+	case ctx.Err() != nil: // the node may not know yet, as when this process closes
+		return nil, nil, newError(ErrCanceled, nil, "the step was interrupted, and nothing was stored: %v", context.Cause(ctx))
+	}
+	return reply, change, nil
+}
+
+// changedState returns nil if the step has not changed the state.
+func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T]) (*string, error) {
+	change, err := loaded.Change()
+	if change == nil {
+		return nil, err
+	}
+	if err := checkStateSize(change.Text); err != nil {
+		return nil, err
+	}
+	for _, field := range change.Lost {
+		if r.isFirstLoss(field) {
+			r.logger.Warn("a step has dropped a stored field that the state's type lacks: add the field to the type", "key", delivery.Key, "field", field)
+		}
+	}
+	return &change.Text, nil
+}
+
+func (r *stepRunner[T]) isFirstLoss(field string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.lostFields[field] || len(r.lostFields) == maxLostFields {
+		return false
+	}
+	r.lostFields[field] = true
+	return true
+}
+
+func init() { offline.Prepare = prepareOffline }
+
+func prepareOffline(keyState any) (offline.Run, error) {
+	handler, failure := keyState.(AnyKeyState).prepare("KeyState", slog.Default())
+	if failure != nil {
+		return nil, failure
+	}
+	return func(ctx context.Context, delivery *pb.Delivery) *pb.DeliveryResult {
+		reply, change, err := handler.run(ctx, delivery, nil)
+		return handlerResult(delivery, reply, change, usableError(err))
+	}, nil
+}

@@ -28,6 +28,7 @@ const CLUSTER = `
     <h2>Needs attention</h2>
     <ul id="cluster-concerns"></ul>
     <ul id="schedules-concerns"></ul>
+    <ul id="alarms-concerns"></ul>
     <ul id="locks-concerns"></ul>
   </section>
   <section id="leadership" aria-label="Leader">
@@ -95,6 +96,11 @@ const SCHEDULES = `
     <p id="runs-error" class="reason bad" role="status"></p>
     <ol id="runs"></ol>
   </section>`;
+
+const ALARMS = `
+  <p id="alarms-note" class="reason warn wide" role="status"></p>
+  <p id="alarms-error" class="reason bad wide" role="status"></p>
+  <div id="alarm-prefixes" class="view wide"></div>`;
 
 const KEYS = `
   <section class="list" aria-label="Keys">
@@ -166,8 +172,8 @@ const DIALOGS = `
   </form>
 </dialog>`;
 
-const tab = (view: string, title: string) =>
-  `<a id="${view}-tab" href="#/${view}">${title} <span id="${view}-count" class="count"></span></a>`;
+const tab = (view: string, title: string, attributes = "") =>
+  `<a id="${view}-tab" href="#/${view}" ${attributes}>${title} <span id="${view}-count" class="count"></span></a>`;
 
 /**
  * The dashboard without data. Paths are relative, since a proxy may serve the page below a prefix. `hasControls`: with
@@ -189,7 +195,7 @@ export const pageOf = (hasControls: boolean) => `<!doctype html>
 <header>
   <h1>Hedgerow</h1>
   <nav aria-label="Views">
-    ${tab("cluster", "Cluster")}${tab("schedules", "Schedules")}${tab("keys", "Keys")}${tab("locks", "Locks")}
+    ${tab("cluster", "Cluster")}${tab("schedules", "Schedules")}${tab("alarms", "Alarms", "hidden")}${tab("keys", "Keys")}${tab("locks", "Locks")}
   </nav>
   <small class="node"><span id="cluster"></span> seen by <span id="node">…</span></small>
   <small class="access"><span id="permission"></span> <button id="change-token" type="button" hidden>Change token</button></small>
@@ -199,6 +205,7 @@ export const pageOf = (hasControls: boolean) => `<!doctype html>
   <p id="problem" class="reason bad" role="alert" hidden></p>
   <div id="cluster-view" class="view" hidden>${hasControls ? CONTROLS : ""}${CLUSTER}</div>
   <div id="schedules-view" class="view split" hidden>${SCHEDULES}</div>
+  <div id="alarms-view" class="view" hidden>${ALARMS}</div>
   <div id="keys-view" class="view split" hidden>${KEYS}</div>
   <div id="locks-view" class="view" hidden>${LOCKS}</div>
   <p id="notice" role="status"></p>

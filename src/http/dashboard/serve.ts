@@ -1,6 +1,8 @@
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import type { ClientTokens } from "../access/access.ts";
 import * as actions from "./browser/actions.ts" with { type: "text" };
+import * as alarmCounts from "./browser/alarm-counts.ts" with { type: "text" };
+import * as alarms from "./browser/alarms.ts" with { type: "text" };
 import * as api from "./browser/api.ts" with { type: "text" };
 import * as attention from "./browser/attention.ts" with { type: "text" };
 import * as claims from "./browser/claims.ts" with { type: "text" };
@@ -39,6 +41,8 @@ const HEADERS = {
 const transpiler = new Bun.Transpiler({ loader: "ts", target: "browser" });
 const scripts = {
   actions,
+  "alarm-counts": alarmCounts,
+  alarms,
   api,
   attention,
   claims,

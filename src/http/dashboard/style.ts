@@ -144,6 +144,14 @@ polyline { fill: none; stroke: var(--accent); stroke-width: 2; vector-effect: no
 #runs small { text-align: right; }
 #runs .reason { grid-column: 1 / -1; margin: 6px 0 2px; font: var(--mono); }
 
+/* Alarms */
+#alarms-view > .reason { margin: 0; }
+#alarms-view .facts { margin: 0 0 12px; }
+#alarms-view .title { flex-wrap: wrap; }
+.alarms li { padding: 8px 0; border-top: 1px solid var(--line); }
+.alarm-error { margin: 6px 0 2px; font: var(--mono); }
+#key-facts .alarm-error { margin: 0 0 12px; }
+
 /* Keys */
 #keys ul { margin-left: 14px; padding-left: 4px; border-left: 1px solid var(--line); }
 #keys ul ul ul ul ul ul ul { margin: 0; padding: 0; border: 0; }
@@ -177,8 +185,9 @@ del { background: var(--bad-tint); color: var(--bad); }
   header .node { order: 1; flex-basis: 100%; }
   header .access { order: 1; }
   #change-token { position: absolute; top: 10px; right: 76px; }
-  nav { order: 2; flex-basis: 100%; justify-content: space-between; }
+  nav { order: 2; flex-basis: 100%; flex-wrap: wrap; justify-content: space-between; }
   nav a { padding: 10px 8px; }
+  nav:has(#alarms-tab:not([hidden])) a { padding-inline: 2px; }
   main { padding: 12px; }
   section { padding: 14px; }
   input, textarea, select { font-size: 16px; }

@@ -46,6 +46,9 @@ export type EntryJson = Json<api.Entry>;
 export type ScheduleJson = Json<api.ScheduleStatus>;
 export type RunJson = Json<api.RunStatus>;
 export type ShardsJson = Json<api.ShardsResponse>;
+export type PrefixAlarmsJson = Json<api.PrefixAlarms>;
+/** JSON has the names of an enum's values, such as `ALARM_PHASE_LATE`. */
+export type AlarmJson = Omit<Json<api.AlarmStatus>, "phase"> & { readonly phase: string };
 
 interface Methods {
   Status: Status;
@@ -66,6 +69,10 @@ interface Methods {
   RunSchedule: Json<api.RunScheduleResponse>;
   PauseSchedule: Json<api.PauseScheduleResponse>;
   ResumeSchedule: Json<api.ResumeScheduleResponse>;
+  StatePrefixes: Json<api.StatePrefixesResponse>;
+  AlarmCounts: Json<api.AlarmCountsResponse>;
+  Alarms: { readonly alarms: readonly AlarmJson[]; readonly next: string };
+  RetryAlarms: Json<api.RetryAlarmsResponse>;
 }
 
 export class CallError extends Error {

@@ -1,5 +1,7 @@
 import { actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
+import { alarmError, alarmLabel, readKeyAlarm } from "./alarms.ts";
 import {
+  type AlarmJson,
   CallError,
   CONFLICT,
   call,
@@ -39,6 +41,8 @@ let selected = "";
 let pages = 1;
 let versions: Versions | null = null;
 let owner = "";
+/** null: the key has no alarm. undefined: it has no state prefix. */
+let alarm: AlarmJson | null | undefined;
 /** Unsaved texts by key. They outlast conflicts and visits to other keys. */
 const drafts = new Map<string, Draft>();
 
@@ -49,7 +53,11 @@ export const keyPoller = new Poller(async () => {
   try {
     if (versions === null || (await hasChanged(versions))) await readVersions(key);
     owner = await readOwner(key);
-    if (key === selected) showText("key-error", "");
+    const read = await readKeyAlarm(key);
+    if (key === selected) {
+      alarm = read;
+      showText("key-error", "");
+    }
   } catch (error) {
     if (key === selected) showText("key-error", reasonOf(error));
   }
@@ -59,7 +67,7 @@ export const keyPoller = new Poller(async () => {
 
 export function openKey(): void {
   const key = parameter("key");
-  if (key !== selected) [selected, pages, versions, owner] = [key, 1, null, ""];
+  if (key !== selected) [selected, pages, versions, owner, alarm] = [key, 1, null, "", undefined];
   byId("keys-view").classList.toggle("selected", key !== "");
   byId<HTMLAnchorElement>("all-keys").href = link("keys", { prefix: parameter("prefix") }).href;
   byId<HTMLTextAreaElement>("draft").value = drafts.get(key)?.text ?? "";
@@ -109,7 +117,7 @@ function draw(): void {
   const draft = drafts.get(selected);
   const seen = versions && seenOf(versions);
   show("key", ...breadcrumbs(selected));
-  show("key-facts", seen?.entry ? factsOf(seen.entry) : null);
+  show("key-facts", seen?.entry ? factsOf(seen.entry) : null, alarm ? alarmError(alarm) : null);
   show("key-actions", ...(seen === null || draft ? [] : buttonsOf(seen)));
   show("conflict", draft?.conflict?.cloneNode(true) ?? null);
   byId("editor").hidden = draft === undefined;
@@ -141,6 +149,7 @@ function factsOf({ timestamp = "", ttl, ephemeral, value = "" }: EntryJson): HTM
     Expires: expiry || (ephemeral ? "with its lock or node" : "never"),
     Size: counted(new Blob([value]).size, "byte"),
     Owner: owner,
+    Alarm: alarm === undefined ? null : alarm === null ? "none" : alarmLabel(alarm),
   });
 }
 

@@ -1,4 +1,5 @@
 import { showAccess } from "./actions.ts";
+import { alarmCountsPoller, alarmListPoller, openAlarms } from "./alarms.ts";
 import { askForToken, call, metrics, readAccess, reasonOf, type Status } from "./api.ts";
 import { claimsPoller, openClaims, showLease } from "./claims.ts";
 import { addEvent, showStatus } from "./cluster.ts";
@@ -23,6 +24,7 @@ const MIB = 1024 * 1024;
 const OPENERS: Readonly<Record<ViewName, readonly (() => void)[]>> = {
   cluster: [openKeyOwner],
   schedules: [openSchedules],
+  alarms: [openAlarms],
   keys: [openKeyTree, openKey],
   locks: [openClaims],
 };
@@ -94,6 +96,8 @@ function tick(): void {
   if (!hasLog()) return;
   if (view === "cluster" || view === "schedules") schedulesPoller.tick();
   if (view === "schedules") runsPoller.tick();
+  alarmCountsPoller.tick();
+  if (view === "alarms") alarmListPoller.tick();
   if (view === "keys") keyPoller.tick();
 }
 

@@ -2,7 +2,7 @@ import { type Child, element } from "./dom.ts";
 
 // The URL's fragment names the view and its selection, such as `#/keys?key=flags/search`. So each has a link.
 
-export const VIEWS = ["cluster", "schedules", "keys", "locks"] as const;
+export const VIEWS = ["cluster", "schedules", "alarms", "keys", "locks"] as const;
 export type ViewName = (typeof VIEWS)[number];
 type Selection = Readonly<Record<string, string>>;
 

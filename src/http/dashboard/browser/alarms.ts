@@ -1,0 +1,207 @@
+import { actionButton, type PageAction } from "./actions.ts";
+import { type AlarmSummary, hasStatePrefix, readAlarmSummary } from "./alarm-counts.ts";
+import { type AlarmJson, call, type PrefixAlarmsJson, reasonOf } from "./api.ts";
+import { type Concern, showConcerns } from "./attention.ts";
+import { byId, counted, element, facts, keyed, multiline, show, showText } from "./dom.ts";
+import { Poller } from "./poller.ts";
+import { currentView, link } from "./route.ts";
+import { fullTime, now } from "./time.ts";
+
+const COUNTS_EVERY_MS = 3_000;
+/** A cluster without state prefixes seldom gets its first. */
+const UNUSED_EVERY_MS = 15_000;
+const LIST_EVERY_MS = 3_000;
+/** A search may read many stored alarms. A pause of this multiple of its time bounds the load of an open view. */
+const PAUSE_PER_SEARCH_TIME = 20;
+/** A search that has waited for an absent database is repeated within this time. */
+const MAX_PAUSE_MS = 60_000;
+/** Late and failed alarms that the view lists for one prefix. */
+const MAX_LISTED = 20;
+/** Calls for one prefix, since a few failed alarms may hide among a million others. */
+const MAX_CALLS = 20;
+
+const LATE = "ALARM_PHASE_LATE";
+const FAILED = "ALARM_PHASE_FAILED";
+
+let summary: AlarmSummary | null = null;
+/** The first late and failed alarms, by state prefix. */
+let listed: ReadonlyMap<string, readonly AlarmJson[]> = new Map();
+
+export const alarmCountsPoller = new Poller(async () => {
+  const before = listedPrefixes().join();
+  summary = await readAlarmSummary();
+  if (listedPrefixes().join() !== before) openAlarms();
+  showAlarms();
+  return summary.prefixes.length === 0 ? UNUSED_EVERY_MS : COUNTS_EVERY_MS;
+});
+
+/** Reads the database, so only for the open view, and only for prefixes that have something to list. */
+export const alarmListPoller = new Poller(async () => {
+  const found = new Map<string, AlarmJson[]>();
+  const startedAt = now();
+  try {
+    for (const prefix of listedPrefixes()) found.set(prefix, await findAlarms(prefix));
+    listed = found;
+    showText("alarms-error", "");
+  } catch (error) {
+    showText("alarms-error", reasonOf(error));
+  }
+  showAlarms();
+  return Math.min(
+    MAX_PAUSE_MS,
+    Math.max(LIST_EVERY_MS, (now() - startedAt) * PAUSE_PER_SEARCH_TIME),
+  );
+});
+
+export function openAlarms(): void {
+  if (currentView() === "alarms") alarmListPoller.refresh();
+}
+
+/** The alarm of a key. null: it has none. undefined: the key has no state prefix. */
+export async function readKeyAlarm(key: string): Promise<AlarmJson | null | undefined> {
+  if (!hasStatePrefix(key)) return undefined;
+  // A key sorts before all other keys that begin with it.
+  const { alarms: [first] = [] } = await call("Alarms", { prefix: key, limit: 1 });
+  return first?.key === key ? first : null;
+}
+
+/** An alarm's phase, time and attempts. */
+export function alarmLabel({ phase, time, attempts = 0 }: AlarmJson): HTMLElement {
+  const state = phase === FAILED ? "failed" : phase === LATE ? "late" : "pending";
+  const notes = [
+    time && `due ${fullTime(Date.parse(time))}`,
+    attempts > 0 && counted(attempts, "attempt"),
+  ];
+  const text = notes.filter(Boolean).map((note) => ` · ${note}`);
+  return element("span", {}, phaseLabel(state), text.join(""));
+}
+
+/** The error of an alarm's last failed attempt; null if there is none. */
+export function alarmError({ error }: AlarmJson): HTMLElement | null {
+  return error ? element("p", { class: "reason bad alarm-error" }, multiline(error)) : null;
+}
+
+function phaseLabel(state: "pending" | "late" | "failed", text: string = state): HTMLElement {
+  const tone = { pending: "good", late: "warn", failed: "bad" }[state];
+  return element("span", { class: `state ${tone}` }, text);
+}
+
+function countsOf(prefix: string): PrefixAlarmsJson | undefined {
+  return summary?.counts.find((each) => each.prefix === prefix);
+}
+
+/** Number of late and failed alarms; null if the leader does not say. */
+function troubledCount(prefix: string): number | null {
+  const counts = countsOf(prefix);
+  return counts === undefined ? null : (counts.late ?? 0) + (counts.failed ?? 0);
+}
+
+function listedPrefixes(): readonly string[] {
+  return summary?.prefixes.filter((prefix) => troubledCount(prefix) !== 0) ?? [];
+}
+
+async function findAlarms(prefix: string): Promise<AlarmJson[]> {
+  const wanted = Math.min(MAX_LISTED, troubledCount(prefix) ?? MAX_LISTED);
+  const alarms: AlarmJson[] = [];
+  let after = "";
+  let calls = 0;
+  do {
+    const limit = MAX_LISTED - alarms.length;
+    const page = await call("Alarms", { prefix, phases: [LATE, FAILED], after, limit });
+    alarms.push(...(page.alarms ?? []));
+    after = page.next ?? "";
+  } while (++calls < MAX_CALLS && after !== "" && alarms.length < wanted);
+  return alarms;
+}
+
+function showAlarms(): void {
+  if (summary === null) return;
+  const { prefixes, counts, partial, problem } = summary;
+  const isUsed = prefixes.length > 0;
+  byId("alarms-tab").hidden = !isUsed;
+  const estimated = partial
+    ? "The counts are estimates: the leader does not have all alarms in memory."
+    : "";
+  showText("alarms-note", isUsed ? problem || estimated : "The cluster has no state prefixes.");
+  const unknown = {
+    name: "Alarms",
+    selection: {},
+    state: phaseLabel("late", "no counts"),
+    text: problem,
+  };
+  showConcerns("alarms", isUsed && problem !== "" ? [unknown] : counts.flatMap(concernsOf));
+  show("alarm-prefixes", ...prefixes.map(prefixSection));
+}
+
+function concernsOf({ prefix, late = 0, failed = 0 }: PrefixAlarmsJson): Concern[] {
+  const concern = (phase: "late" | "failed", count: number, text: string): Concern[] => {
+    const state = phaseLabel(phase, counted(count, `${phase} alarm`));
+    return count === 0
+      ? []
+      : [{ id: `${phase} ${prefix}`, name: prefix, selection: {}, state, text }];
+  };
+  return [
+    ...concern("failed", failed, "A failed alarm rings no more until you retry it."),
+    ...concern("late", late, "Due for over 10 s. Check that the keys' owners handle alarms."),
+  ];
+}
+
+function prefixSection(prefix: string): HTMLElement {
+  const counts = countsOf(prefix);
+  const { pending = 0, late = 0, failed = 0 } = counts ?? {};
+  const troubled = troubledCount(prefix);
+  const alarms = troubled === 0 ? [] : listed.get(prefix);
+  const hasFailed = failed > 0 || alarms?.some(({ phase }) => phase === FAILED);
+  const label = `Retry failed alarms: ${prefix}`;
+  const retry = hasFailed
+    ? actionButton("Retry failed alarms", label, () => retryAction(prefix))
+    : null;
+  const number = (count: number) => element("span", { class: "big" }, count.toLocaleString("en"));
+  const section = element(
+    "section",
+    { class: "wide", "aria-label": `Alarms of ${prefix}` },
+    element("div", { class: "title" }, element("h2", {}, link("keys", { prefix }, prefix)), retry),
+    counts ? facts({ Pending: number(pending), Late: number(late), Failed: number(failed) }) : null,
+    element("ul", { class: "alarms" }, ...(alarms ?? []).map(alarmItem)),
+    element(
+      "p",
+      { class: "note" },
+      alarms === undefined ? "Loading…" : listNote(alarms.length, troubled),
+    ),
+  );
+  return keyed(prefix, section);
+}
+
+function listNote(shown: number, troubled: number | null): string {
+  const command = '"hedgerow alarms" lists all.';
+  if (troubled === null) return `There may be more: ${command}`;
+  if (troubled === 0) return "No alarm is late or failed.";
+  return troubled > shown ? `${(troubled - shown).toLocaleString("en")} more: ${command}` : "";
+}
+
+function alarmItem(alarm: AlarmJson): HTMLLIElement {
+  const { key } = alarm;
+  const title = element("div", { class: "title" }, link("keys", { key }, key), alarmLabel(alarm));
+  return keyed(key, element("li", {}, title, alarmError(alarm)));
+}
+
+function retryAction(prefix: string): PageAction {
+  const effect = "Each rings at once, with ten new attempts. Repair the cause of its error first.";
+  return {
+    question: `Retry the failed alarms of ${prefix}?`,
+    details: [element("p", {}, effect)],
+    verb: "Retry",
+    async perform() {
+      let retried = 0;
+      let after = "";
+      do {
+        const page = await call("RetryAlarms", { prefix, after });
+        retried += page.retried ?? 0;
+        after = page.next ?? "";
+      } while (after !== "");
+      alarmCountsPoller.refresh();
+      alarmListPoller.refresh();
+      return `${counted(retried, "alarm")} of ${prefix} ${retried === 1 ? "is" : "are"} due again.`;
+    },
+  };
+}

@@ -1,0 +1,94 @@
+// The dashboard's alarms, in headless Chromium.
+import { afterAll, beforeAll, expect } from "bun:test";
+import type { Browser, Page } from "playwright-core";
+import { atEnd } from "../../kit/at-end.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { ALARM_TOKENS, DECLINED, TroubledShop } from "../troubled-alarms.ts";
+import { launchChromium, testInBrowser } from "./chromium.ts";
+import { enterToken, type Opened, openDashboard, violations } from "./page-kit.ts";
+
+let browser: Browser;
+beforeAll(async () => {
+  const launched = await launchChromium();
+  if (launched !== null) browser = launched; // otherwise all tests are skipped
+});
+afterAll(() => browser?.close());
+
+const shown = (page: Page, selector: string, hasText: string | RegExp) =>
+  page.locator(selector, { hasText }).waitFor();
+
+async function openShop(token: string, width: number): Promise<Opened & { shop: TroubledShop }> {
+  const shop = await TroubledShop.start("tokens");
+  await shop.addOneOfEach();
+  const opened = await openDashboard(browser, shop.url, width);
+  atEnd(() => opened.page.close());
+  await enterToken(opened.page, token);
+  return { shop, ...opened };
+}
+
+testInBrowser(
+  "late and failed alarms need attention, and a button runs the failed ones again",
+  async () => {
+    const { shop, page, problems } = await openShop(ALARM_TOKENS.rw, 390);
+    await shown(page, "#attention li", "games/1 late alarm");
+    await shown(page, "#attention li", "orders/1 failed alarm");
+    await page.getByRole("link", { name: "orders/" }).click();
+    await shown(page, ".alarms li", `orders/1failed · 10 attempts`);
+    await shown(page, ".alarms li", DECLINED);
+    await shown(page, ".alarms li", /^games\/7late · due .* ago/);
+    const counts = page.getByLabel("Alarms of orders/", { exact: true }).locator("dd");
+    expect(await counts.allTextContents()).toEqual(["1", "0", "1"]);
+    expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(390);
+    expect(await violations(page)).toEqual([]);
+
+    await page.getByRole("link", { name: "orders/1" }).click();
+    await shown(page, "#key-facts", `Alarmfailed · 10 attempts`);
+    await shown(page, "#key-facts", DECLINED);
+    await page.goto(`${shop.url}/#/keys?key=orders/2`);
+    await shown(page, "#key-facts", /Alarmpending · due .*\(in /);
+
+    shop.repair();
+    await page.locator("#alarms-tab").click();
+    await page.getByRole("button", { name: "Retry failed alarms: orders/" }).click();
+    await page.locator("#proceed").click();
+    await shown(page, "#notice", "1 alarm of orders/ is due again.");
+    await until("the alarm has run", () => shop.charged.has("orders/1"));
+    await shown(page, "#alarm-prefixes section", "No alarm is late or failed.");
+    await shown(page, "#alarms-count", "1");
+    await page.goto(`${shop.url}/#/keys?key=orders/1`);
+    await shown(page, "#key-facts", "Alarmnone");
+    expect(problems).toEqual([]);
+  },
+);
+
+testInBrowser(
+  "without the leader's counts a reader sees the reason and the alarms, and no button",
+  async () => {
+    const { page, problems } = await openShop(ALARM_TOKENS.ro, 1200);
+    const headers = {
+      "grpc-status": "12",
+      "grpc-message": "the leader rings no alarms: update it",
+    };
+    await page.route("**/AlarmCounts", (route) => route.fulfill({ headers }));
+    await page.locator("#access").waitFor({ state: "hidden" });
+    await page.reload();
+    await shown(page, "#attention li", headers["grpc-message"]);
+    await page.locator("#alarms-tab").click();
+    await shown(page, ".alarms li", DECLINED);
+    expect(await page.locator("#alarms-note").textContent()).toBe(headers["grpc-message"]);
+    expect(await page.locator("#alarms-view button").count()).toBe(0);
+    expect(problems).toEqual([]);
+  },
+);
+
+testInBrowser("without state prefixes the page shows nothing of alarms", async () => {
+  const { url } = await serve(await testFolder());
+  const { page } = await openDashboard(browser, url, 1200);
+  atEnd(() => page.close());
+  await page
+    .locator("#alarms-note", { hasText: "no state prefixes" })
+    .waitFor({ state: "attached" });
+  expect(await page.getByText(/alarm/i).filter({ visible: true }).count()).toBe(0);
+});

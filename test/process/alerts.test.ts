@@ -1,11 +1,13 @@
 // A real Prometheus with the shipped rules, beside one real cluster for each fault.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { freePort } from "../kit/ports.ts";
 import { until } from "../kit/wait.ts";
 import { callApi } from "./processes.ts";
+import { TroubledShop } from "./troubled-alarms.ts";
 
 const RULES = join(import.meta.dir, "../../deploy/monitoring/alerts.yaml");
 const MINUTE_MS = 60_000;
@@ -66,10 +68,10 @@ class Deployment {
 }
 
 /** Returns a function that gives the labels of a query's series. */
-async function startPrometheus(folder: string) {
+async function startPrometheus(folder: string, interval = INTERVAL) {
   const discovery = { files: [join(folder, "*.json")], refresh_interval: "5s" };
   const config = {
-    global: { scrape_interval: INTERVAL, evaluation_interval: INTERVAL },
+    global: { scrape_interval: interval, evaluation_interval: interval },
     rule_files: [RULES],
     scrape_configs: [{ job_name: "all", file_sd_configs: [discovery] }],
   };
@@ -152,4 +154,35 @@ test(
   "dead pods, a missed time and a hung run alert within 10 minutes; an update does not",
   trial,
   12 * MINUTE_MS,
+);
+
+test(
+  "a failed alarm raises an alert, and the alert's command runs the alarm again and ends the alert",
+  async () => {
+    const [folder, shop] = await Promise.all([testFolder(), TroubledShop.start()]);
+    const targets = [{ targets: [new URL(shop.url).host], labels: { job: "shop" } }];
+    await Bun.write(join(folder, "shop.json"), JSON.stringify(targets));
+    // The rule has no `for`, so a short interval only saves time.
+    const query = await startPrometheus(folder, "5s");
+    const firing = () => query('ALERTS{alertname=~"HedgerowAlarms.*", alertstate="firing"}');
+    const isScraped = async () => (await query('hedgerow_alarms{phase="failed"}')).length > 0;
+    await until("the program is scraped", isScraped, 2 * MINUTE_MS);
+    expect(await firing()).toEqual([]);
+
+    await shop.fail("orders/1");
+    const alert = await until("an alert fires", async () => (await firing())[0], 2 * MINUTE_MS);
+    expect(alert).toMatchObject({
+      alertname: "HedgerowAlarmsFailed",
+      job: "shop",
+      prefix: "orders/",
+    });
+
+    shop.repair();
+    const retry = await cli(["alarms", "retry", alert.prefix ?? "", "--server", shop.url]);
+    expect(retry).toEqual({ code: 0, stdout: "1 failed alarm is due again\n", stderr: "" });
+    await until("the alert ends", async () => (await firing()).length === 0, 2 * MINUTE_MS);
+    const isPaid = async () => (await shop.node.getEntry("orders/1"))?.value === '{"isPaid":true}';
+    await until("the alarm's step is stored", isPaid, MINUTE_MS);
+  },
+  8 * MINUTE_MS,
 );

@@ -68,7 +68,12 @@ async function findings(
   replaced?: Methods,
 ): Promise<string[]> {
   const client = createClient({ addresses: [serveMethods(replaced)], retries: 0 });
-  const found = await checkAlarms(client, members, "a:1");
+  // Without the check's short timeout, which a busy machine may exceed.
+  const patient = {
+    statePrefixes: () => client.statePrefixes({}),
+    alarmCounts: () => client.alarmCounts({}),
+  };
+  const found = await checkAlarms(patient, members, "a:1");
   return found.map(({ ok, says }) => `${ok ? "ok" : "FAIL"} ${says}`);
 }
 

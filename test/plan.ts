@@ -66,9 +66,10 @@ const SLOW_PROCESSES = inFolder(
   "unread",
   "documents-example",
   "editing",
+  "game-example",
   "metrics",
   "spill",
-  "browser/{clients,dev,operate}",
+  "browser/{alarms,clients,dev,operate}",
 );
 const FRAMEWORKS = inFolder("repo/docs", "frameworks/*", "moving-data");
 const OLDER_NODES = ["test/process/releases/long/*.test.ts", "test/repo/docs/upgrade.test.ts"];

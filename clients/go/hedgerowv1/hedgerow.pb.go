@@ -7943,7 +7943,7 @@ type AcquireRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the schedule, 1 to 1,015 bytes.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Five fields, as in `30 2 * * *`, or a name such as `@hourly`.
+	// Five fields, as in `30 2 * * *` or `0 0 L * *`; a name such as `@hourly`; or an interval such as `@every 30s`.
 	Cron string `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`
 	// IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: UTC.
 	TimeZone string `protobuf:"bytes,3,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`

@@ -4021,7 +4021,7 @@ export type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
   name: string;
 
   /**
-   * Five fields, as in `30 2 * * *`, or a name such as `@hourly`.
+   * Five fields, as in `30 2 * * *` or `0 0 L * *`; a name such as `@hourly`; or an interval such as `@every 30s`.
    *
    * @generated from field: string cron = 2;
    */

@@ -5412,7 +5412,7 @@ class AcquireRunRequest(Message[_AcquireRunRequestFields]):
             string name = 1;
             ```
         cron:
-            Five fields, as in `30 2 * * *`, or a name such as `@hourly`.
+            Five fields, as in `30 2 * * *` or `0 0 L * *`; a name such as `@hourly`; or an interval such as `@every 30s`.
 
             ```proto
             string cron = 2;

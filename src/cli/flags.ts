@@ -1,3 +1,4 @@
+import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
 import { inSection, type SectionSettings } from "../node/options/setting.ts";
 import { SETTINGS } from "../node/options/settings.ts";
 import { LOG_FORMATS, LOG_LEVELS } from "../observe/format.ts";
@@ -84,6 +85,11 @@ export const SERVE_FLAGS = {
       ...values.callbackUrl,
       similarOption: "onKey",
       help: "URL that answers messages to the owner of a key, one POST each, while this node owns the key; empty: built-in reply, unless a service has such a handler",
+    },
+    alarmTimeout: {
+      ...values.duration(1),
+      fallback: `${DEFAULT_ALARM_TIMEOUT_MS / 1_000}s`,
+      help: "how long the service at --on-key may take for a key's alarm; the attempt then counts as failed",
     },
     callbackConcurrency: {
       ...values.optionalInteger(1, 10_000),

@@ -102,12 +102,13 @@ export class Callback {
   readonly handle = (data: Uint8Array, context: Context): Promise<Uint8Array> =>
     this.#call(this.options.kind, data, context);
 
-  /** Runs a step. If the service certainly did not get it, the sender tries again, and an alarm's attempt does not count. */
+  /** Runs a step. A `RelayError` says that the service never got the step, or that it ended without a result. */
   readonly runStep: StepRunner["run"] = async (request, context) => {
     const kind = request.data === null ? "alarm" : "step";
     const body = stepRequestJson(context.key, request);
     const response = await this.#call(kind, body, context).catch((error: unknown) => {
-      throw HedgerowError.is(error, "unavailable", "overloaded") ? new RelayError(error) : error;
+      const isRelayed = HedgerowError.is(error, "unavailable", "overloaded", "outcome_unknown");
+      throw isRelayed ? new RelayError(error) : error;
     });
     return this.#warnIfThrows(() => stepOutcomeOf(response, request.state));
   };

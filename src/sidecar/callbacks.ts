@@ -1,5 +1,6 @@
 import type { MessageHandler } from "../api/messages.ts";
 import type { KeyHandler } from "../api/owners.ts";
+import { DEFAULT_ALARM_TIMEOUT_MS, type StepRunner } from "../api/step-runner.ts";
 import { usageError } from "../errors.ts";
 import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
@@ -23,6 +24,8 @@ export interface CallbacksOptions extends Pick<
   readonly onSend: URL | null;
   readonly onBroadcast: URL | null;
   readonly onKey: URL | null;
+  /** Milliseconds that the service may take for an alarm. Default 30,000. */
+  readonly alarmTimeoutMs?: number;
   /** null: requests are signed only with `keyLines`. */
   readonly keyFile: string | null;
   /** The lines of a key file, in its place. Default: none. */
@@ -40,6 +43,8 @@ export interface Callbacks {
     readonly onBroadcast?: MessageHandler;
     readonly onKey?: KeyHandler;
   };
+  /** Sends the steps of keys with a state to the URL of `onKey`, if there is one. */
+  readonly stepRunner?: StepRunner | undefined;
   close(): void;
 }
 
@@ -50,7 +55,7 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
   const concurrency = concurrencyOf(options);
   const keys = await openKeys(options);
   const callbacks: Callback[] = [];
-  const handlerOf = (kind: CallbackOptions["kind"], url: URL) => {
+  const callbackOf = (kind: CallbackOptions["kind"], url: URL) => {
     const callback = new Callback({
       runtime,
       logger,
@@ -63,18 +68,21 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
       keys: () => keys?.current() ?? [],
     });
     callbacks.push(callback);
-    return callback.handle;
+    return callback;
   };
   const away = [onSend, onBroadcast, onKey].find((url) => url !== null && !isLoopbackUrl(url));
   if (keys === null && away) {
     const fix = `give ${KEY_FLAG} to sign them`;
     logger.warn(`the service at ${away.host} cannot know who sends it messages: ${fix}`);
   }
+  const keyCallback = onKey === null ? undefined : callbackOf("key", onKey);
+  const { alarmTimeoutMs = DEFAULT_ALARM_TIMEOUT_MS } = options;
   return {
+    stepRunner: keyCallback && { run: keyCallback.runStep, alarmTimeoutMs: () => alarmTimeoutMs },
     handlers: {
-      ...(onSend !== null && { onSend: handlerOf("send", onSend) }),
-      ...(onBroadcast !== null && { onBroadcast: handlerOf("broadcast", onBroadcast) }),
-      ...(onKey !== null && { onKey: handlerOf("key", onKey) }),
+      ...(onSend !== null && { onSend: callbackOf("send", onSend).handle }),
+      ...(onBroadcast !== null && { onBroadcast: callbackOf("broadcast", onBroadcast).handle }),
+      ...(keyCallback && { onKey: keyCallback.handle }),
     },
     close() {
       keys?.close();

@@ -140,7 +140,11 @@ async function serve(
   // If the store does not respond, a canceled start cannot close its resources. The end of the process does.
   using starting = new Operation(clock, "serve", { signal: context.stop }, Infinity);
   const demoNames = Object.keys(demo).filter((name) => !(name in sidecar.handlers));
-  const serveOptions = { demoHandlers: demoNames, createAttachServer };
+  const serveOptions = {
+    demoHandlers: demoNames,
+    createAttachServer,
+    stepRunner: sidecar.stepRunner,
+  };
   const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation, serveOptions);
   const node = await starting.race(start).catch((error: unknown) => {
     throw withPeerFlag(error, config.peerAddr);

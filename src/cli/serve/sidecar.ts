@@ -1,5 +1,6 @@
 import { usageError } from "../../errors.ts";
 import type { HedgerowNode } from "../../api/node.ts";
+import { DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-runner.ts";
 import { passiveError } from "../../node/passive.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
@@ -32,6 +33,10 @@ export async function openSidecar(
     const message = `--on-key ${onKey.href}: keys have no owners: give all nodes --shards, such as 251`;
     throw usageError(message);
   }
+  if (onKey === null && config.alarmTimeout !== DEFAULT_ALARM_TIMEOUT_MS) {
+    const fix = "give --on-key with it, or set the timeout in the attached service";
+    throw usageError(`--alarm-timeout limits no alarm: ${fix}`);
+  }
   if (onSend === null && onBroadcast === null && onKey === null) {
     const fix = "give --on-send, --on-broadcast or --on-key with it";
     if (concurrency !== null) {
@@ -62,6 +67,7 @@ export async function openSidecar(
     runtime,
     logger,
     concurrency,
+    alarmTimeoutMs: config.alarmTimeout,
     graceMs: config.callbackGrace,
     fetchLimit: fetchLimit(),
     maxReplyBytes: config.maxMessage,

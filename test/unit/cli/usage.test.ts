@@ -69,6 +69,7 @@ const REFUSED_BY_SERVE = {
   "--spill-dir package.json": "--spill-dir package.json: ENOTDIR: not a directory",
   "--client-token-file missing": "--client-token-file missing cannot be read: ENOENT",
   "--http-hosts http://x": "--http-hosts http://x: give host names without a port",
+  "--alarm-timeout 5s": "--alarm-timeout limits no alarm: give --on-key with it",
   "--callback-grace 5s": "--callback-grace keeps no request open: give --on-send, ",
   "--callback-key-file x":
     "--callback-key-file x signs nothing: give --on-send, --on-broadcast or --on-key with it",

@@ -2,8 +2,11 @@ import { expect, test } from "bun:test";
 import type { StepRequest } from "../../../src/api/step-runner.ts";
 import { Rejected } from "../../../src/errors.ts";
 import { RelayError } from "../../../src/messaging/relay-error.ts";
+import { connect } from "../../../src/client/index.ts";
+import { temporaryFolder } from "../../kit/at-end.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
-import { failureOf } from "../../kit/wait.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 import { bytes, callback, context, problemOf, service } from "./kit.ts";
 
 const owned = () => ({ ...context(), key: "games/7", name: "shard", token: "1", heldForMs: 1_000 });
@@ -105,3 +108,28 @@ test("the header hedgerow-rejected rejects a message without a warning, but fail
   expect(await problemOf(broadcast.handle(bytes("x"), context()))).toBe("not_your_turn: wait");
   expect(broadcast.logger.lines).toHaveLength(1);
 });
+
+test("a node stores the steps of its service, passes on a rejection, and repeats a failed alarm", async () => {
+  const attempts: (string | null)[] = [];
+  const url = service(async (request) => {
+    const { message, state } = (await request.json()) as { message?: string; state: object | null };
+    if (message === "open" && state === null)
+      return Response.json({ state: { open: true }, alarmInMs: 0, reply: "opened" });
+    if (message !== undefined)
+      return new Response("go away", { status: 409, headers: { "hedgerow-rejected": "used" } });
+    attempts.push(request.headers.get("hedgerow-attempt"));
+    if (attempts.length === 1) return new Response("not now", { status: 500 });
+    return Response.json({ state: { open: false } });
+  });
+  const flags = ["--shards", "7", "--state-prefix", "doors/", "--on-key", url.href];
+  const node = await serve(await temporaryFolder(), flags);
+  await using cluster = connect(node.url, { timeoutMs: 60_000 });
+  expect(await cluster.sendToOwner("doors/1", "open")).toEqual(bytes("opened"));
+  expect(await failureOf(cluster.sendToOwner("doors/1", "open"))).toMatchObject({
+    code: "rejected",
+    rejection: { code: "used", text: "go away" },
+  });
+  const isClosed = async () => (await cluster.getEntry("doors/1"))?.value === '{"open":false}';
+  await until("the alarm has closed the door", isClosed, 60_000);
+  expect(attempts.slice(0, 2)).toEqual(["1", "2"]);
+}, 120_000);

@@ -6,6 +6,7 @@ import inspect
 import pickle
 import re
 from collections.abc import Callable
+from enum import Enum
 from typing import get_args
 
 import pytest
@@ -13,6 +14,8 @@ from nodes import LONG, ROOT
 
 import hedgerow
 from hedgerow import ConflictError, HedgerowError
+from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
+from hedgerow._wire_errors import batched_error
 
 CODES = re.findall(r"(?m)^\| `(\w+)` +\|", (ROOT / "docs/reference/errors.md").read_text())
 
@@ -37,6 +40,26 @@ def test_a_copy_keeps_class_and_fields(
     error = duplicate(HedgerowError(code, "why", current="7", key="k", retry_delay=2))
     assert type(error) is kind
     assert (str(error), error.current, error.key, error.retry_delay) == (f"why ({code})", "7", "k", 2)
+
+
+@pytest.mark.parametrize(
+    "duplicate",
+    [copy.copy, copy.deepcopy, hedgerow.RejectedError.copy, lambda error: pickle.loads(pickle.dumps(error))],
+)
+def test_a_copy_keeps_the_rejection_of_the_node(duplicate: Callable[[HedgerowError], HedgerowError]) -> None:
+    detail = pb.ErrorDetail(code="rejected", rejection=pb.Rejection(code="full", text="try: later"))
+    error = duplicate(batched_error("node", pb.BatchedError(message="another text", detail=detail)))
+    assert isinstance(error, hedgerow.RejectedError)
+    assert (error.rejection, error.message) == (hedgerow.Rejection("full", "try: later"), "another text")
+
+
+def test_rejected_can_be_pickled_and_takes_the_value_of_an_enum() -> None:
+    class Code(str, Enum):  # noqa: UP042
+        FULL = "full"
+
+    rejected = pickle.loads(pickle.dumps(hedgerow.Rejected(Code.FULL, "why")))
+    assert (type(rejected), rejected.code, rejected.text) == (hedgerow.Rejected, "full", "why")
+    assert str(rejected) == "full: why"
 
 
 def test_the_signature_has_the_parameters_of_the_constructor() -> None:

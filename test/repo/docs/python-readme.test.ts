@@ -21,3 +21,7 @@ testProgram(
     await page.stop(program);
   },
 );
+
+testProgram(PAGE, "offline-key", "plays a move and its alarm without a node", async (page) => {
+  expect(await page.run()).toBe("Game(player='o') 20.0\nGame(player='x')\n");
+});

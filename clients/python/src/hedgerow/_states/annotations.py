@@ -145,7 +145,7 @@ def _choice_of(values: abc.Sequence[object]) -> Converter:
 
 
 def _dict_of(key: Converter, item: Converter) -> Converter:
-    if key.json_types not in ({str}, {int}) and key is not _SIMPLE_CONVERTERS[int]:
+    if key.json_types not in (frozenset({str}), frozenset({int})) and key is not _SIMPLE_CONVERTERS[int]:
         raise MisfitError(f"has keys of the type {key.name}: use str, int or an enum")
     return DictConverter(key, item)
 

@@ -4,7 +4,8 @@ Both directions check each value, and copy each list and dict. So a handler cann
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from itertools import chain
 from types import NoneType
 from typing import Any, Self
 
@@ -13,6 +14,8 @@ SCALARS = frozenset({NoneType, bool, int, float, str})
 _EXACT_INTEGERS = 2**53
 """A float has each integer below this number exactly."""
 _TEXT = frozenset({str})
+_MIN_FLAT_ITEMS = 8
+"""For fewer items, the checks of `decode_flat` and `encode_flat` cost more than they save."""
 
 
 class MisfitError(Exception):
@@ -50,6 +53,14 @@ class Converter(ABC):
     @abstractmethod
     def encode(self, value: Any) -> Any:
         """Raises `MisfitError`. It leaves the check for NaN to `json.dumps`."""
+
+    def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:
+        """Decodes many objects of scalars at once, the bulk of most large states. None: call `decode` for each."""
+        return None
+
+    def encode_flat(self, values: Collection[Any]) -> list[Any] | None:
+        """The same for `encode`."""
+        return None
 
     def misfit_error(self, value: object) -> MisfitError:
         return MisfitError(f"is {'None' if value is None else type(value).__name__}, not {self.name}")
@@ -144,6 +155,8 @@ class ListConverter(Converter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         if type(tree) is not list:
             raise self.misfit_error(tree)
+        if len(tree) >= _MIN_FLAT_ITEMS and (flat := self._item.decode_flat(tree)):
+            return flat
         items, plain, decode = tree.copy(), self._item.plain, self._item.decode
         if not plain.issuperset(map(type, items)):
             try:
@@ -158,6 +171,8 @@ class ListConverter(Converter):
     def encode(self, value: Any) -> Any:
         if type(value) is not list:
             raise self.misfit_error(value)
+        if len(value) >= _MIN_FLAT_ITEMS and (flat := self._item.encode_flat(value)):
+            return flat
         items, plain, encode = value.copy(), self._item.plain, self._item.encode
         if not plain.issuperset(map(type, items)):
             try:
@@ -175,7 +190,7 @@ class CollectionConverter(Converter):
 
     json_types = frozenset({list})
 
-    def __init__(self, kind: type, item: Converter) -> None:
+    def __init__(self, kind: type[Any], item: Converter) -> None:
         self.name = kind.__name__
         self._kind = kind
         self._list = ListConverter(item)
@@ -208,7 +223,7 @@ class TupleConverter(Converter):
     def encode(self, value: Any) -> Any:
         return self._convert(value, tuple, lambda converter, item: converter.encode(item))
 
-    def _convert(self, given: Any, kind: type, convert: Callable[[Converter, object], object]) -> list[object]:
+    def _convert(self, given: Any, kind: type[Any], convert: Callable[[Converter, object], object]) -> list[object]:
         if type(given) is not kind:
             raise self.misfit_error(given)
         if len(given) != len(self._items):
@@ -236,14 +251,7 @@ class DictConverter(Converter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         if type(tree) is not dict:
             raise self.misfit_error(tree)
-        items, plain, decode = tree.copy(), self._item.plain, self._item.decode
-        try:
-            for name, item in tree.items():
-                if type(item) not in plain:
-                    items[name] = decode(item, decoding)
-        except MisfitError as misfit:
-            misfit.inside(name)
-            raise
+        items = self._decode_items(tree, decoding)
         if str in self._key.plain:
             return items
         decoded = {self._decode_key(name, decoding): item for name, item in items.items()}
@@ -258,11 +266,26 @@ class DictConverter(Converter):
             items = value.copy()
         else:
             items = {self._encode_key(key): item for key, item in value.items()}
+        if len(items) >= _MIN_FLAT_ITEMS and (flat := self._item.encode_flat(items.values())):
+            return dict(zip(items, flat, strict=True))
         plain, encode = self._item.plain, self._item.encode
         try:
             for name, item in items.items():
                 if type(item) not in plain:
                     items[name] = encode(item)
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+        return items
+
+    def _decode_items(self, tree: dict[str, Any], decoding: Decoding) -> dict[str, Any]:
+        if len(tree) >= _MIN_FLAT_ITEMS and (flat := self._item.decode_flat(tree.values())):
+            return dict(zip(tree, flat, strict=True))
+        items, plain, decode = tree.copy(), self._item.plain, self._item.decode
+        try:
+            for name, item in tree.items():
+                if type(item) not in plain:
+                    items[name] = decode(item, decoding)
         except MisfitError as misfit:
             misfit.inside(name)
             raise
@@ -290,7 +313,10 @@ class AnyConverter(Converter):
     plain = SCALARS
 
     def __init__(self) -> None:
-        self._containers = {list: ListConverter(self), dict: DictConverter(ScalarConverter(str), self)}
+        self._containers: dict[type, Converter] = {
+            list: ListConverter(self),
+            dict: DictConverter(ScalarConverter(str), self),
+        }
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         return tree if type(tree) in SCALARS else self._containers[type(tree)].decode(tree, decoding)
@@ -301,6 +327,16 @@ class AnyConverter(Converter):
         if type(value) in SCALARS:
             return value
         raise self.misfit_error(value)
+
+    def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:
+        are_dicts = {dict}.issuperset(map(type, trees))
+        if are_dicts and SCALARS.issuperset(map(type, chain.from_iterable(map(dict.values, trees)))):
+            return list(map(dict.copy, trees))
+        return None
+
+    def encode_flat(self, values: Collection[Any]) -> list[Any] | None:
+        trees = self.decode_flat(values)
+        return trees if trees and _TEXT.issuperset(map(type, chain.from_iterable(trees))) else None
 
 
 class UnionConverter(Converter):

@@ -8,7 +8,7 @@ from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Any, Generic, NoReturn, cast, overload
+from typing import Any, Generic, cast, overload
 
 from .._arguments import bytes_of, check_text
 from .._errors import HedgerowError, message_of
@@ -29,7 +29,7 @@ class _Alarm:
 class OfflineKey(Generic[State, Event]):
     """Runs the steps of one key without a node, through the same JSON as an attached process. No time passes.
 
-    With async handlers, await `send` and `ring_alarm`. Run one step at a time. `step.node` raises RuntimeError.
+    With async handlers, await `send` and `ring_alarm`. A call during another step raises RuntimeError.
 
     Example:
         key = hedgerow.testing.OfflineKey(games, state=Game(player="o"))
@@ -40,15 +40,22 @@ class OfflineKey(Generic[State, Event]):
         key_state: The handlers.
         key: The value of `step.key`.
         state: The stored state, or its JSON, as an older release of your program has stored it. Default: none.
+        node: The value of `step.node`, such as a mock. Without it, reading `step.node` fails the step.
     """
 
     def __init__(
-        self, key_state: KeyState[State, Event], *, key: str = "offline", state: State | str | None = None
+        self,
+        key_state: KeyState[State, Event],
+        *,
+        key: str = "offline",
+        state: State | str | None = None,
+        node: object = None,
     ) -> None:
         if not isinstance(key_state, KeyState):
             raise TypeError(f"key_state is {type(key_state).__name__}: pass hedgerow.KeyState(Game, on_message=...)")
         check_text(key=key)
         self._key = key
+        self._node = node
         self._json = key_state._json
         self._is_async = key_state._is_async
         self._runner = StepRunner(key_state)
@@ -113,8 +120,9 @@ class OfflineKey(Generic[State, Event]):
         attempt = 1
         if data is None and alarm is not None:
             attempt = alarm.attempts = alarm.attempts + 1
+        alarm_time = None if alarm is None else alarm.time
         try:
-            yield StepRequest(self._key, self._stored, data, attempt, alarm and alarm.time, lost, _refuse_node)
+            yield StepRequest(self._key, self._stored, data, attempt, alarm_time, lost, self._get_node)
         except Exception as error:
             if isinstance(error, Rejected) and data is not None:
                 raise HedgerowError("rejected", str(error)) from error
@@ -138,6 +146,7 @@ class OfflineKey(Generic[State, Event]):
             self._alarm = None
         return None if request.data is None else reply
 
-
-def _refuse_node() -> NoReturn:
-    raise RuntimeError("an OfflineKey has no step.node: test this handler with hedgerow.testing.start_node")
+    def _get_node(self) -> object:
+        if self._node is None:
+            raise RuntimeError("an OfflineKey has no step.node: pass a mock as node, or use start_node")
+        return self._node

@@ -2,8 +2,9 @@
 
 import dataclasses
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import cached_property
+from operator import itemgetter
 from typing import Any
 
 from .converters import Converter, Decoding, MisfitError
@@ -64,6 +65,28 @@ class DataclassConverter(Converter):
         if self._runs_own_code:
             self.decode(tree, Decoding())  # a stored state that the constructor refuses would fail each later step
         return tree
+
+    def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:
+        if not ({dict}.issuperset(map(type, trees)) and self._are_flat(trees)):
+            return None
+        kind = self._kind
+        return [kind(**tree) for tree in trees]
+
+    def encode_flat(self, values: Collection[Any]) -> list[Any] | None:
+        if not {self._kind}.issuperset(map(type, values)):
+            return None
+        trees = [getattr(value, "__dict__", {}).copy() for value in values]
+        return trees if self._are_flat(trees) else None
+
+    def _are_flat(self, trees: Collection[dict[str, object]]) -> bool:
+        """Whether each tree has exactly the constructor's arguments, and none of them needs a conversion."""
+        return (
+            not (self._runs_own_code or self._assigned)
+            and {self._names}.issuperset(map(tuple, trees))
+            and all(
+                each.plain.issuperset(map(type, map(itemgetter(name), trees))) for name, each in self.fields.items()
+            )
+        )
 
     def _known_fields(self, tree: Mapping[str, object]) -> dict[str, object]:
         for name in self.required:

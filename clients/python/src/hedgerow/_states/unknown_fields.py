@@ -3,6 +3,7 @@
 import json
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
+from difflib import SequenceMatcher
 from typing import Any
 
 from .converters import SCALARS
@@ -67,15 +68,20 @@ def _is_scalar(item: dict[str, Any], name: str) -> bool:
 
 
 def _origins_of(before: list[Any], after: list[Any]) -> dict[int, int]:
-    """The former position of each unchanged item, by its new position."""
-    origins = {index: index for index, (old, new) in enumerate(zip(before, after, strict=False)) if old == new}
-    free = defaultdict[str, deque[int]](deque)
-    for index, item in enumerate(before):
-        if index not in origins:
-            free[json.dumps(item)].append(index)
-    for index, item in enumerate(after):
-        if index not in origins and (equal := free.get(json.dumps(item))):
-            origins[index] = equal.popleft()
+    """The former position of each unchanged item, by its new position. Its neighbors tell equal items apart."""
+    in_place = {index: index for index, (old, new) in enumerate(zip(before, after, strict=False)) if old == new}
+    if len(in_place) == len(before):
+        return in_place
+    old, new = [json.dumps(item) for item in before], [json.dumps(item) for item in after]
+    runs = SequenceMatcher(None, old, new).get_matching_blocks()
+    shifted = {run.b + offset: run.a + offset for run in runs for offset in range(run.size)}
+    origins = max(in_place, shifted, key=len)
+    moved = defaultdict[str, deque[int]](deque)
+    for index in sorted(set(range(len(old))).difference(origins.values())):
+        moved[old[index]].append(index)
+    for index, item in enumerate(new):
+        if index not in origins and moved[item]:
+            origins[index] = moved[item].popleft()
     return origins
 
 

@@ -21,6 +21,8 @@ const CALL_TIMEOUT_MS = 2_000;
 const REFUSED_MS = 500;
 /** Pauses in milliseconds after an accepted notice. They double, and a new version of the alarm usually ends the first. */
 const PAUSE_MS = { first: 125, longest: 1_000 } as const;
+/** Pauses after which an alarm in progress without a stored attempt waits for something: about a second. */
+const STUCK_PAUSES = 4;
 /** The owner's address in the queue of keys that have none. */
 const NO_OWNER = "";
 
@@ -175,11 +177,11 @@ export class AlarmNotifier {
     const wallMs = runtime.clock.wallMicros() / 1e3;
     const index = batch.findIndex((alarm) => isLateAlarm(alarm, wallMs));
     if (index < 0) return;
-    const { key, at, stage } = batch[index] as TrackedAlarm;
+    const { key, at, pauses } = batch[index] as TrackedAlarm;
     const { cause, error } = responses[index] as Response;
-    const hasBegun = cause === "waiting" && stage === "unscheduled";
+    const isJustSlow = cause === "waiting" && pauses < STUCK_PAUSES;
     const lateSeconds = Math.round((wallMs - at) / 1e3);
     const fields = { prefix, key, lateSeconds, owner: owner || undefined, error };
-    warner.warnOfLateAlarms(hasBegun ? "backlog" : cause, fields);
+    warner.warnOfLateAlarms(isJustSlow ? "backlog" : cause, fields);
   }
 }

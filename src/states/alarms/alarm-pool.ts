@@ -61,10 +61,19 @@ export class AlarmPool {
 
   /** Keeps at least one alarm. */
   forgetLaterHalf(): void {
-    const alarms = [...this.#byKey.values()].sort((a, b) => a.at - b.at);
-    const later = alarms.slice(Math.ceil(alarms.length / 2));
-    this.#horizon = later[0]?.at ?? this.#horizon;
-    for (const alarm of later) this.#remove(alarm);
+    // Sorting the alarms themselves would block the event loop several times as long.
+    const times = new Float64Array(this.size);
+    let index = 0;
+    for (const { at } of this.#byKey.values()) times[index++] = at;
+    const kept = Math.ceil(times.sort().length / 2);
+    const horizon = times[kept];
+    if (horizon === undefined) return;
+    this.#horizon = horizon;
+    let keptAtHorizon = kept - times.indexOf(horizon);
+    for (const alarm of this.#byKey.values()) {
+      if (alarm.at === horizon && keptAtHorizon > 0) keptAtHorizon--;
+      else if (alarm.at >= horizon) this.#remove(alarm);
+    }
   }
 
   beginScan(): void {

@@ -6,8 +6,8 @@ import { AlarmWarner } from "./alarm-warner.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { type PrefixAlarmCounts, PrefixRinger, type PrefixRingerOptions } from "./prefix-ringer.ts";
 
-/** Maximum estimated bytes of the tracked alarms of all prefixes: about 200,000 with short keys. */
-export const MAX_TRACKED_BYTES = 48 * 1024 * 1024;
+/** Maximum estimated bytes of the tracked alarms of all prefixes: about 150,000 with short keys. */
+const MAX_TRACKED_BYTES = 36 * 1024 * 1024;
 /** Pauses in milliseconds before a prefix is read again after a lasting error, or after its watch has expired. */
 const RESTART_PAUSE_MS = { first: 1_000, longest: 30_000 } as const;
 

@@ -121,6 +121,19 @@ test("handlers of 30 s are not late, get a notice a second, and delay no other a
   expect([story.rings.length, story.counts().pending, story.warnings]).toEqual([101, 0, []]);
 });
 
+test("an alarm behind a slow message of its key is late, and rings after that message", () => {
+  const story = new AlarmStory({ nodes: 1 });
+  story.handlerMs = () => 15_000;
+  story.setAlarms(["games/1"], 500);
+  const sent = story.leader.core.owners.messages.send("games/1", "", { timeoutMs: 60_000 });
+  story.pass(14_000);
+  expect([story.rings.length, story.counts().late]).toEqual([1, 1]);
+  expect(story.warningsOf("waits for the key's turn")).toMatchObject([{ key: "games/1" }]);
+  story.value(sent);
+  story.pass(PROMPT_MS);
+  expect(story.rings.length).toBe(2);
+});
+
 test("a few slow handlers in a burst do not set its pace", () => {
   const story = new AlarmStory({ nodes: 1 });
   story.handlerMs = (key) => (key.endsWith("0") ? 30_000 : 0);

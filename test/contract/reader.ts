@@ -5,6 +5,7 @@ import { dueRows } from "../../src/keys/expiry/due-rows.ts";
 import { LogReader } from "../../src/keys/read/log-reader.ts";
 import { type Mark, withMark } from "../../src/keys/marks.ts";
 import type { StoredLogOptions } from "../../src/keys/options.ts";
+import { StatePrefixes } from "../../src/keys/state-prefixes/state-prefixes.ts";
 import type { WatchBatch } from "../../src/api/watches.ts";
 import { NO_LEADERSHIP } from "../../src/node/no-store.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
@@ -38,8 +39,10 @@ function openReader(store: LogStore, shutdown: AbortSignal): LogReader {
     pollMs: 30_000,
     retention: null,
     purgeDue: () => null,
+    settings: { read: async () => null, change: async () => null },
   };
-  return new LogReader(options as StoredLogOptions);
+  const statePrefixes = new StatePrefixes(options as StoredLogOptions);
+  return new LogReader({ ...options, statePrefixes } as StoredLogOptions);
 }
 
 /** The ways in which users read the log, on each store. Scenarios test what needs time or faults. */

@@ -4,11 +4,17 @@ import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { versionOf } from "../../portable/version-text.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import { type LogStore, NO_APPEND_ID, type Trim, type VersionHead } from "../../store/ports.ts";
+import {
+  type LogStore,
+  NO_APPEND_ID,
+  type StoredEntry,
+  type Trim,
+  type VersionHead,
+} from "../../store/ports.ts";
 import type { StoredLogOptions } from "../options.ts";
 import type { Write } from "../write.ts";
 import { type DueKind, dueKey, type DueVersion, isSameVersion } from "./due-rows.ts";
-import { FLOOR_KEY, floorOf, readFloorRow } from "./floor.ts";
+import { FLOOR_KEY } from "./floor.ts";
 
 /** Maximum rows that one transaction deletes. */
 const TRIM_LIMIT = 250;
@@ -136,6 +142,27 @@ export class ExpiryTerm {
     await this.#writeIf({ id: NO_APPEND_ID, changes: [{ key, value, mark: "" }], conditions: [] });
   }
 
+  /** The `-` row of one of Hedgerow's own keys; null if it does not exist. */
+  async readRow(key: string): Promise<StoredEntry | null> {
+    const ids = [{ key, id: NO_APPEND_ID }];
+    return (await this.store.lookUp({ keys: [], ids, locks: [] })).versions[0] ?? null;
+  }
+
+  /**
+   * Replaces the value of such a row (null: none) by the result of `edit`, unless that is the same. The condition keeps
+   * the change of another cluster's leader.
+   */
+  async changeRow(key: string, edit: (value: string | null) => string | null): Promise<void> {
+    for (;;) {
+      const row = await this.readRow(key);
+      const value = edit(row?.value ?? null);
+      if (value === null || value === row?.value) return;
+      const changes = [{ key, value, mark: "" as const }];
+      const conditions = [{ key, version: row === null ? "" : versionOf(row) }];
+      if (await this.#writeIf({ id: NO_APPEND_ID, changes, conditions })) return;
+    }
+  }
+
   /** Deletes each key's versions before its timestamp, but keeps the newest `keep`. */
   async deleteVersions(keys: readonly Trim[], keep: number): Promise<void> {
     const deleted = await this.#trim(keys, keep);
@@ -159,15 +186,8 @@ export class ExpiryTerm {
     await this.#trim(rows, 0);
   }
 
-  /** The condition keeps the leader of another cluster from lowering the floor. */
-  async #raiseFloor(floor: number): Promise<void> {
-    const changes = [{ key: FLOOR_KEY, value: String(floor), mark: "" as const }];
-    for (;;) {
-      const row = await readFloorRow(this.store);
-      if (floorOf(row) >= floor) return;
-      const conditions = [{ key: FLOOR_KEY, version: row === null ? "" : versionOf(row) }];
-      if (await this.#writeIf({ id: NO_APPEND_ID, changes, conditions })) return;
-    }
+  #raiseFloor(floor: number): Promise<void> {
+    return this.changeRow(FLOOR_KEY, (value) => (Number(value) >= floor ? value : String(floor)));
   }
 
   /** Resolves to false if a condition does not hold. */

@@ -1,11 +1,17 @@
-import type { HedgerowError } from "../../errors.ts";
+import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { MAX_BATCH_ENTRIES } from "../../limits.ts";
-import type { LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
+import {
+  type LogStore,
+  NO_APPEND_ID,
+  type StoredEntry,
+  type VersionHead,
+} from "../../store/ports.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 import { cursorExpiredError } from "./cursor.ts";
 import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "../expiry/due-rows.ts";
-import { floorOf, readFloorRow } from "../expiry/floor.ts";
+import { FLOOR_KEY, floorOf } from "../expiry/floor.ts";
+import { TRIM_PROGRESS_KEY, trimLimitOf } from "../expiry/trim-progress.ts";
 import { markOf } from "../marks.ts";
 
 // A purge hides a key's older versions at once, but the leader erases them only later. A reader that has the key's
@@ -61,14 +67,26 @@ export async function readPurgeTombstones(
   return tombstones;
 }
 
-/** Throws `expired` if a tombstone after the position may have been erased. Call it after the read that it checks. */
-export async function checkAboveFloor(
-  what: "list" | "watch",
+/**
+ * Throws `expired` if a tombstone after the snapshot's position may have been erased, or if a list may lack a state that
+ * was trimmed. A watch gets the key's newer version as a change. Call it after the read that it checks.
+ */
+export async function checkSnapshotKept(
   store: LookUp,
-  position: number,
+  { what, prefix, at }: { what: "list" | "watch"; prefix: string; at: number },
   call: CallOptions,
 ): Promise<void> {
-  if (position < floorOf(await readFloorRow(store, call))) throw belowFloorError(what);
+  const keys = what === "list" ? [FLOOR_KEY, TRIM_PROGRESS_KEY] : [FLOOR_KEY];
+  const ids = keys.map((key) => ({ key, id: NO_APPEND_ID }));
+  const [floor = null, progress = null] = await readVersions(store, ids, call);
+  if (at < floorOf(floor)) throw belowFloorError(what);
+  if (at >= trimLimitOf(progress?.value ?? null, prefix)) return;
+  const problem =
+    "list: the first page is over a minute old, and states of that moment are trimmed";
+  throw new HedgerowError(
+    "expired",
+    `${problem}: start at the first page, or use a mirror or a watch`,
+  );
 }
 
 /** The error for a position below the floor. */

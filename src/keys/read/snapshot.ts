@@ -11,7 +11,7 @@ import {
   type SnapshotCursor,
 } from "./cursor.ts";
 import { entryOf, isDeleted } from "../entry.ts";
-import { checkAboveFloor, SURELY_KEPT_MS, withoutPurged } from "./hidden-versions.ts";
+import { checkSnapshotKept, SURELY_KEPT_MS, withoutPurged } from "./hidden-versions.ts";
 import { checkPageLimit, MAX_SKIPPED_KEYS } from "./key-page.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { PAGE_SIZE } from "./page.ts";
@@ -21,7 +21,16 @@ import { checkPrefix, isHiddenFrom } from "./prefix-rules.ts";
 /** Minimum keys of one query, since deleted keys do not count for a page. */
 const MIN_QUERY_KEYS = 100;
 
-type SnapshotOptions = Pick<StoredLogOptions, "store" | "runtime" | "retention" | "purgeDue">;
+/**
+ * Added to the position in the page token of a list that may have states. Older releases do not notice trimmed states.
+ * They take this position for one beyond the table's end, and fail with `expired`. Timestamps reach it in the year 2112.
+ */
+const STATES_OFFSET = 2 ** 52;
+
+type SnapshotOptions = Pick<
+  StoredLogOptions,
+  "store" | "runtime" | "retention" | "purgeDue" | "statePrefixes"
+>;
 
 /** A part of a snapshot, and the position after it. */
 export interface SnapshotPart {
@@ -46,10 +55,11 @@ export async function readListPage(
   checkPageLimit("list", limit);
   const from = pageToken === "" ? null : parsePageToken(pageToken, prefix);
   const { rows, cursor } = await readSnapshot(options, { what: "list", prefix, limit, from }, call);
+  const at = cursor.at + (options.statePrefixes.touches(prefix) ? STATES_OFFSET : 0);
   return {
     entries: rows.map(entryOf),
     cursor: formatCursor({ at: cursor.at, snapshot: null }, prefix),
-    nextPageToken: cursor.snapshot === null ? null : formatCursor(cursor, prefix),
+    nextPageToken: cursor.snapshot === null ? null : formatCursor({ ...cursor, at }, prefix),
   };
 }
 
@@ -67,9 +77,9 @@ export function readSnapshot(
   call: CallOptions,
 ): Promise<SnapshotPart> {
   const { from } = read;
-  return from === null
-    ? readFirstPart(options, read, call)
-    : readLaterPart(options, { ...read, from }, call);
+  if (from === null) return readFirstPart(options, read, call);
+  const at = from.at < STATES_OFFSET ? from.at : from.at - STATES_OFFSET;
+  return readLaterPart(options, { ...read, from: { ...from, at } }, call);
 }
 
 /** A snapshot of one part takes a single read. */
@@ -78,10 +88,13 @@ async function readFirstPart(
   read: SnapshotRead,
   call: CallOptions,
 ): Promise<SnapshotPart> {
-  const { store, runtime, retention } = options;
+  const { store, runtime } = options;
   const readAt = runtime.clock.now();
   const page = await readExistingKeys(options, read, call);
-  if (retention !== null && runtime.clock.now() - readAt > SURELY_KEPT_MS) throw tooOldError(read);
+  if (runtime.clock.now() - readAt > SURELY_KEPT_MS) {
+    if (expiresByAge(options, read)) throw tooOldError(read);
+    if (read.what === "list") await checkSnapshotKept(store, { ...read, at: page.at }, call);
+  }
   const now = page.next === null ? 0 : await store.time(call);
   return partOf(page, Math.max(0, Math.floor(now - (runtime.clock.now() - readAt) * 1_000)));
 }
@@ -91,7 +104,7 @@ async function readLaterPart(
   read: SnapshotRead & { readonly from: SnapshotCursor },
   call: CallOptions,
 ): Promise<SnapshotPart> {
-  const { store, retention } = options;
+  const { store } = options;
   const { what, from } = read;
   const { at } = from;
   const { startedAt } = from.snapshot;
@@ -99,11 +112,22 @@ async function readLaterPart(
   if (at > end) throw cursorExpiredError(what, "the position is beyond the table's end");
   // An unchanged table has had no purge since the snapshot began.
   const page = await readExistingKeys(options, read, call, end !== at);
-  await checkAboveFloor(what, store, at, call);
-  if (retention !== null && (await store.time(call)) - startedAt > SURELY_KEPT_MS * 1_000) {
+  await checkSnapshotKept(store, { ...read, at }, call);
+  if (
+    expiresByAge(options, read) &&
+    (await store.time(call)) - startedAt > SURELY_KEPT_MS * 1_000
+  ) {
     throw tooOldError(read);
   }
   return partOf(page, startedAt);
+}
+
+/** Whether `keepVersions` or `keepAge` limits the snapshot to 50 s. A watch of states skips deleted versions anyway. */
+function expiresByAge(
+  { retention, statePrefixes }: SnapshotOptions,
+  { what, prefix }: SnapshotRead,
+): boolean {
+  return retention !== null && !(what === "watch" && statePrefixes.isTrimmed(prefix));
 }
 
 function tooOldError({ what }: SnapshotRead): HedgerowError {

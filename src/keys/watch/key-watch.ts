@@ -96,6 +96,8 @@ export class KeyWatch {
     if (timestamp <= (newest?.timestamp ?? -1)) {
       return { ...START, after: { timestamp, id: NO_APPEND_ID } };
     }
+    // The oldest versions go first, so those that are left follow the trimmed one.
+    if (newest !== null && (await this.#isTrimmed())) return START;
     throw usageError(
       `watch: ${JSON.stringify(key)} has no version ${JSON.stringify(fromId)}, or no longer: start at another version`,
     );
@@ -113,14 +115,26 @@ export class KeyWatch {
 
   /** Versions are deleted from the oldest on, so none is missing while an earlier one exists. */
   async #mayHaveMissed(position: KeyPosition, next: StoredEntry | undefined): Promise<boolean> {
-    const { after, exists, anchor, completeAt } = position;
+    const { after, exists } = position;
     // The key may have been deleted, and then erased with its tombstone.
     if (next === undefined) return exists && after !== null && (await this.#find(after)) === null;
     if (isPurge(next)) return false;
+    return (await this.#mayHaveGap(position)) && !(await this.#isTrimmed());
+  }
+
+  /** Whether versions may have been deleted between the position and the version that follows it now. */
+  async #mayHaveGap({ anchor, completeAt }: KeyPosition): Promise<boolean> {
     if (anchor !== null) return (await this.#find(anchor))?.timestamp !== anchor.timestamp;
     // Without an anchor, versions that came after an empty read may have been deleted unseen. A watch from the oldest
     // version has not read yet.
     return this.options.retention !== null && completeAt !== START.completeAt;
+  }
+
+  /** Whether the key is a state or an alarm. Each version is then whole, so a late watcher skips the trimmed ones. */
+  async #isTrimmed(): Promise<boolean> {
+    const { statePrefixes } = this.options;
+    await statePrefixes.load();
+    return statePrefixes.isTrimmed(this.target.source.key);
   }
 
   #find({ id }: LogCursor): Promise<StoredEntry | null> {

@@ -10,7 +10,9 @@ import { CHECKPOINT_KEY } from "../../../src/keys/expiry/erasure-checkpoint.ts";
 import { Expiry } from "../../../src/keys/expiry/expiry.ts";
 import { FLOOR_KEY } from "../../../src/keys/expiry/floor.ts";
 import type { ExpiryOptions } from "../../../src/keys/expiry/expiry-term.ts";
+import { TRIM_PROGRESS_KEY } from "../../../src/keys/expiry/trim-progress.ts";
 import type { Mark } from "../../../src/keys/marks.ts";
+import { StatePrefixes } from "../../../src/keys/state-prefixes/state-prefixes.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { LogStore, Store } from "../../../src/store/ports.ts";
@@ -25,11 +27,15 @@ import { until } from "../../kit/wait.ts";
 
 const SPEED = 2_000;
 const NAME = "keys that were purged, expired, ephemeral or deleted leave no row";
+const STATES_NAME =
+  "under a state prefix only each key's newest version stays, and deleted keys leave no row";
 const runtime = systemRuntime();
 
-/** Runs a leader's `Expiry` on fast clocks, until `keysOfRows` finds only the leader's two rows and the key that stays. */
-async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): Promise<void> {
-  await using stack = new AsyncDisposableStack();
+/** Reads the key of each row from the database itself. */
+type KeysOfRows = () => Promise<string[]>;
+
+/** A leader's writes, and its `Expiry` on fast clocks. `stack` closes the store. */
+async function openLeader(store: Store, stack: AsyncDisposableStack) {
   stack.defer(() => store.close());
   const { signal: shutdown } = stack.adopt(new AbortController(), (stop) => stop.abort());
   const log = store.log as LogStore;
@@ -50,16 +56,7 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
   });
   const write = (key: string, mark: Mark, id = runtime.random.id()) =>
     committer.write({ id, changes: [{ key, value: "", mark }], conditions: [], fence: holder });
-  for (const mark of ["purged", "ttl=1000", "ephemeral", "deleted"] as const) {
-    await write(mark, "", "-");
-    await write(mark, "ttl=86400000");
-    await write(mark, mark);
-  }
-  await write("stays", "");
-  await store.lock.release(holder.name, holder.token);
-  expect(new Set(await keysOfRows()).size).toBe(11);
-
-  const startedAt = clock.now();
+  let startedAt = 0;
   const fastNow = () => SPEED * (clock.now() - startedAt);
   const schedule = (ms: number, run: () => void) => clock.schedule(ms / SPEED, run);
   const time = async () => (await log.time()) + Math.floor(fastNow() * 1e3);
@@ -73,44 +70,95 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
     logger: silentLogger,
     directory: { onChange: queueMicrotask },
     leaseMs: 30_000,
-    retention: { keepVersions: 10, keepAgeMs: null },
+    settings: store.settings,
+    lockName: "leader",
+    members: () => [],
     otherLocks: async () => [],
     write: committer.write.bind(committer),
     writeInBackground: committer.writeInBackground.bind(committer),
   };
-  new Expiry(options as ExpiryOptions);
+  const startExpiry = async (retention: ExpiryOptions["retention"], prefixes: string[]) => {
+    startedAt = clock.now();
+    const statePrefixes = new StatePrefixes(options as ExpiryOptions);
+    await statePrefixes.add(prefixes, { trimHistory: true });
+    new Expiry({ ...options, retention, statePrefixes } as ExpiryOptions);
+  };
+  return { write, holder, startExpiry };
+}
+
+/** Runs the `Expiry` until the table has only the leader's two rows and the key that stays. */
+async function expectNoRows(store: Store, keysOfRows: KeysOfRows): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const { write, holder, startExpiry } = await openLeader(store, stack);
+  for (const mark of ["purged", "ttl=1000", "ephemeral", "deleted"] as const) {
+    await write(mark, "", "-");
+    await write(mark, "ttl=86400000");
+    await write(mark, mark);
+  }
+  await write("stays", "");
+  await store.lock.release(holder.name, holder.token);
+  expect(new Set(await keysOfRows()).size).toBe(11);
+
+  await startExpiry({ keepVersions: 10, keepAgeMs: null }, []);
   await until("three keys remain", async () => new Set(await keysOfRows()).size === 3);
   expect(new Set(await keysOfRows())).toEqual(new Set([FLOOR_KEY, CHECKPOINT_KEY, "stays"]));
 }
 
+async function expectTrimmedStates(store: Store, keysOfRows: KeysOfRows): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const { write, startExpiry } = await openLeader(store, stack);
+  const log = store.log as LogStore;
+  const [kept, deleted] = [
+    ["games/1", "__alarms/games/1"],
+    ["games/2", "__alarms/games/2"],
+  ];
+  for (const id of ["a", "b"])
+    for (const key of [...kept, ...deleted, "other"]) await write(key, "", id);
+  for (const key of [...deleted, "other"]) await write(key, "deleted", "c");
+
+  await startExpiry(null, ["games/"]);
+  const ids = async (key: string) => (await log.read(key, -1)).map(({ id }) => id).join();
+  await until("the deleted keys are gone", async () =>
+    (await keysOfRows()).every((key) => !deleted.includes(key)),
+  );
+  expect(await Promise.all([...kept, "other"].map(ids))).toEqual(["b", "b", "c,b,a"]);
+  const own = [FLOOR_KEY, TRIM_PROGRESS_KEY];
+  expect(new Set(await keysOfRows())).toEqual(new Set([...own, ...kept, "other"]));
+}
+
+const CASES = [
+  [NAME, expectNoRows, "erasure"],
+  [STATES_NAME, expectTrimmedStates, "trimming"],
+] as const;
+
 const keysOf = (rows: readonly unknown[]) => rows.map((row) => (row as { key: string }).key);
 
-test(`SQLite: ${NAME}`, async () => {
+test.each([...CASES])("SQLite: %s", async (_, check, _table) => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/hedgerow-erasure-`);
   const path = `${folder.path}/hedgerow.db`;
   const store = await openSqlite({ path, lockTable: "locktable", logTable: "logtable", runtime });
   using file = new Database(path, { readonly: true });
-  await expectNoRows(store, async () => keysOf(file.query("SELECT key FROM logtable").all()));
+  await check(store, async () => keysOf(file.query("SELECT key FROM logtable").all()));
 });
 
 describeWithPostgres("PostgreSQL", () => {
-  test(NAME, async () => {
+  test.each([...CASES])("%s", async (_, check, table) => {
     const { url } = await sharedPostgres();
-    const tables = { lockTable: "erasure_locks", logTable: "erasure" };
+    const tables = { lockTable: `${table}_locks`, logTable: table };
     await using sql = new SQL(url, { max: 1, tls: false });
-    await expectNoRows(await openPostgres({ url, ...tables, runtime }), async () =>
+    await check(await openPostgres({ url, ...tables, runtime }), async () =>
       // The store keeps the table's end in a row of its own.
-      keysOf(await sql`SELECT key FROM erasure UNION ALL SELECT key FROM erasure_keys`).filter(
-        (key) => key !== "__hedge/end",
-      ),
+      keysOf(
+        await sql.unsafe(`SELECT key FROM ${table} UNION ALL SELECT key FROM ${table}_keys`),
+      ).filter((key) => key !== "__hedge/end"),
     );
   });
 });
 
 describeWithEmulator("Spanner", () => {
-  test(NAME, async () => {
+  test.each([...CASES])("%s", async (_, check, _table) => {
     await using world = await spannerWorld();
-    await expectNoRows(await world.connect({ log: true }), async () =>
+    await check(await world.connect({ log: true }), async () =>
       (await world.sql.query("SELECT key FROM logtable")).map(([key]) => key as string),
     );
   });

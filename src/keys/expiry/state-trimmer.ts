@@ -1,0 +1,262 @@
+import { onAbort } from "../../runtime/abort.ts";
+import { sleep } from "../../runtime/operation.ts";
+import {
+  BACKGROUND,
+  type Entry,
+  type KeyStart,
+  type PageSize,
+  type StoredEntry,
+} from "../../store/ports.ts";
+import { markOf } from "../marks.ts";
+import { BackgroundLoop, REST } from "./background-loop.ts";
+import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
+import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
+import { TrimGate } from "./trim-gate.ts";
+import {
+  mergeTrimProgress,
+  parseTrimProgress,
+  TRIM_PROGRESS_KEY,
+  type TrimProgress,
+} from "./trim-progress.ts";
+
+const MIB = 1024 * 1024;
+/** Limits of one read: two seconds of a thousand steps a second, or ten where each read scans the whole prefix. */
+const PAGES = {
+  indexed: { count: 2_000, bytes: 4 * MIB },
+  scanned: { count: 10_000, bytes: 16 * MIB },
+} as const;
+/** Milliseconds between the reads of a cursor that has caught up. Each read also returns rows that are not yet due. */
+const COLLECT_MS = { trim: 10_000, erase: 60_000 } as const;
+/** Milliseconds between the reads of a prefix for which the leader has committed nothing. They find other nodes' commits. */
+const IDLE_MS = 600_000;
+/** Milliseconds until a cursor asks the `TrimGate` again. */
+const BLOCKED_MS = 30_000;
+/** A loop with this backlog in milliseconds takes most of the time, as the other cursors do. */
+const BEHIND_MS = 10_000;
+/** Microseconds of other keys' rows that the next leader may have to skip again. */
+const UNSAVED_MICROS = 600_000_000;
+
+/** Reads the rows of one prefix in the table's order, once they have the age of its job. */
+interface TrimCursor {
+  readonly prefix: string;
+  readonly job: "trim" | "erase";
+  readonly progress: TrimProgress;
+  /** Timestamp of the last row under the prefix that this leader has committed. */
+  lastWrite: number;
+  /** The moment before which the cursor does not read. */
+  restsUntil: number;
+  /** The moment before which its due rows are no backlog. */
+  excusedUntil: number;
+}
+
+/**
+ * Trims the history under the state prefixes and their alarms' rows: DESIGN.md. Each prefix has two cursors. One deletes
+ * the versions that a row hides, a minute after that row. The other erases deleted keys when their tombstones have aged.
+ * The table stores both positions, so no term needs a sweep.
+ */
+export class StateTrimmer {
+  readonly loop: BackgroundLoop;
+  readonly #gate: TrimGate;
+  readonly #page: PageSize;
+  /** In the order of their turns. */
+  #cursors: TrimCursor[] = [];
+  /** `trimmed` of each prefix, as the table has it. */
+  readonly #saved = new Map<string, number>();
+  /** Timestamp of the progress's own row. A cursor that has only passed that row stores nothing, so an idle table stays idle. */
+  #savedAt = 0;
+  #stepStartedAt = 0;
+
+  constructor(
+    private readonly term: ExpiryTerm,
+    private readonly timeline: Timeline,
+    scansForChanges: boolean,
+  ) {
+    const { statePrefixes } = term.options;
+    this.#gate = new TrimGate(term);
+    this.#page = scansForChanges ? PAGES.scanned : PAGES.indexed;
+    this.loop = new BackgroundLoop(term, {
+      what: "trim the history of states",
+      step: () => this.#step(),
+      rest: () => this.#restFactor(),
+      dueSince: () => this.#earliest(({ excusedUntil }) => excusedUntil),
+    });
+    onAbort(
+      term.signal,
+      statePrefixes.observe(() => this.loop.runBy(0)),
+    );
+    if (statePrefixes.all().length > 0) this.loop.runBy(0);
+  }
+
+  /** Called when the timeline may have a new position. */
+  advance(): void {
+    if (this.#cursors.length > 0) this.loop.runBy(this.term.clock.now() + MIN_KEEP_MS);
+  }
+
+  /** Called after each commit of the leader, once the timeline has observed it. */
+  committed(rows: readonly Entry[]): void {
+    for (const cursor of this.#cursors) {
+      if (cursor.job !== "trim" || !rows.some(({ key }) => key.startsWith(cursor.prefix))) continue;
+      cursor.lastWrite = this.timeline.position;
+      const dueAt = this.term.clock.now() + MIN_KEEP_MS;
+      if (dueAt < cursor.restsUntil) this.#rest(cursor, MIN_KEEP_MS);
+    }
+    this.advance();
+  }
+
+  /** A page can take seconds, so the pause after it is limited: a longer one would cause a backlog. */
+  #restFactor(): number {
+    if (this.loop.backlogMs > BEHIND_MS) return REST.behind;
+    return Math.min(REST.usual, BEHIND_MS / (this.term.clock.now() - this.#stepStartedAt));
+  }
+
+  async #step(): Promise<number> {
+    this.#stepStartedAt = this.term.clock.now();
+    await this.#followPrefixes();
+    const now = this.term.clock.now();
+    const cursor = this.#cursors.find(
+      (each) => Math.max(this.#agedAt(each), each.restsUntil) <= now,
+    );
+    if (cursor !== undefined) {
+      this.#cursors = [...this.#cursors.filter((each) => each !== cursor), cursor];
+      await this.#handlePage(cursor);
+    }
+    return this.#earliest(({ restsUntil }) => restsUntil);
+  }
+
+  /** The first moment at which a cursor may have a due row, and has reached its moment `from`. */
+  #earliest(from: (cursor: TrimCursor) => number): number {
+    return Math.min(...this.#cursors.map((each) => Math.max(this.#agedAt(each), from(each))));
+  }
+
+  /** The moment from which the cursor's next row may be due; Infinity if no row can follow. */
+  #agedAt(cursor: TrimCursor): number {
+    const { job, progress } = cursor;
+    const position = positionOf(cursor);
+    const end = job === "trim" ? this.timeline.position : progress.lastTombstone;
+    return position < end ? this.timeline.agedAt(position + 1, this.#ageMs(cursor)) : Infinity;
+  }
+
+  #ageMs({ job }: TrimCursor): number {
+    return job === "trim" ? MIN_KEEP_MS : this.term.tombstoneKeepMs;
+  }
+
+  #rest(cursor: TrimCursor, ms: number): void {
+    cursor.restsUntil = this.term.clock.now() + ms;
+    cursor.excusedUntil = cursor.restsUntil;
+  }
+
+  /** Drops the cursors of removed prefixes, and creates those of added ones. */
+  async #followPrefixes(): Promise<void> {
+    const { rowPrefixes } = this.term.options.statePrefixes;
+    this.#cursors = this.#cursors.filter(({ prefix }) => rowPrefixes.includes(prefix));
+    const added = rowPrefixes.filter(
+      (each) => !this.#cursors.some(({ prefix }) => prefix === each),
+    );
+    if (added.length === 0) return;
+    const row = await this.term.readRow(TRIM_PROGRESS_KEY);
+    this.#savedAt = row?.timestamp ?? 0;
+    const stored = parseTrimProgress(row?.value ?? null);
+    for (const prefix of added) {
+      const progress = stored.get(prefix) ?? (await this.#firstProgress(prefix));
+      this.#saved.set(prefix, progress.trimmed);
+      const state = { prefix, progress, lastWrite: 0, restsUntil: 0, excusedUntil: 0 };
+      this.#cursors.push({ ...state, job: "trim" }, { ...state, job: "erase" });
+    }
+    if (added.some((prefix) => !stored.has(prefix))) await this.#save();
+  }
+
+  /** A new prefix starts before its oldest version. It has keys only if an operator has confirmed their trimming. */
+  async #firstProgress(prefix: string): Promise<TrimProgress> {
+    const { store, clock, signal } = this.term;
+    let trimmed = this.timeline.position;
+    for (let start: KeyStart = { from: prefix }; start !== null;) {
+      const page = await store.keys(start, TRIM_KEYS, BACKGROUND);
+      const keys = page.filter(({ key }) => key.startsWith(prefix));
+      for (const { oldest } of keys) trimmed = Math.min(trimmed, Math.max(0, oldest - 1));
+      start = keys[TRIM_KEYS - 1]?.key ?? null;
+      await sleep(clock, 0, signal); // SQLite reads on the event loop
+    }
+    return { limit: 0, trimmed, lastTombstone: 0, erased: 0 };
+  }
+
+  async #handlePage(cursor: TrimCursor): Promise<void> {
+    const { term, timeline } = this;
+    const { prefix, job, progress } = cursor;
+    const page = await term.store.changes(prefix, positionOf(cursor), this.#page, BACKGROUND);
+    const rows = job === "trim" ? page.entries : page.entries.filter(isDeletion);
+    const time = rows.length === 0 ? 0 : await term.store.time();
+    const bound = timeline.agedUpTo(this.#ageMs(cursor), term.clock.now(), time);
+    const due = rows.filter(({ timestamp }) => timestamp <= bound);
+    if (due.length > 0) {
+      if (!(await this.#gate.allows(prefix))) return this.#rest(cursor, BLOCKED_MS);
+      await (job === "trim" ? this.#trim(progress, due) : this.#erase(due));
+    }
+    const waiting = rows[due.length];
+    const position = waiting === undefined ? page.position : waiting.timestamp - 1;
+    progress[job === "trim" ? "trimmed" : "erased"] = position;
+    const hasCaughtUp = waiting !== undefined || !page.more;
+    if (waiting !== undefined && this.#agedAt(cursor) <= term.clock.now() && due.length === 0) {
+      // The database's clock is behind, so the row counts as backlog.
+      cursor.restsUntil = term.clock.now() + COLLECT_MS[job];
+    } else if (hasCaughtUp) {
+      const isIdle = job === "trim" && waiting === undefined && cursor.lastWrite <= position;
+      this.#rest(cursor, isIdle ? IDLE_MS : COLLECT_MS[job]);
+    }
+    const isFar =
+      progress.trimmed - (this.#saved.get(prefix) ?? 0) > UNSAVED_MICROS &&
+      progress.trimmed !== this.#savedAt;
+    // The next page of the trimming stores the progress anyway.
+    if (isFar || (due.length > 0 && (hasCaughtUp || job === "erase"))) await this.#save();
+  }
+
+  /** Stores the limit first, so each list that loses a version fails. */
+  async #trim(progress: TrimProgress, rows: readonly StoredEntry[]): Promise<void> {
+    progress.limit = Math.max(progress.limit, (rows.at(-1) as StoredEntry).timestamp);
+    for (const { timestamp } of rows.filter(isDeletion)) {
+      // The erasure skips the rows between its last tombstone and this one.
+      if (progress.erased >= progress.lastTombstone && timestamp > progress.lastTombstone)
+        progress.erased = timestamp - 1;
+      progress.lastTombstone = Math.max(progress.lastTombstone, timestamp);
+    }
+    await this.#save();
+    await this.#inBatches(rows, (batch) =>
+      this.term.deleteVersions(
+        batch.map(({ key, timestamp }) => ({ key, before: timestamp })),
+        1,
+      ),
+    );
+  }
+
+  #erase(tombstones: readonly StoredEntry[]): Promise<void> {
+    return this.#inBatches(tombstones, (batch) => this.term.eraseKeys(batch));
+  }
+
+  /** Passes the last row of each key to `handle`, newest first, so the first batch raises the floor for all. */
+  async #inBatches(
+    rows: readonly StoredEntry[],
+    handle: (batch: readonly StoredEntry[]) => Promise<void>,
+  ): Promise<void> {
+    const last = [...new Map(rows.map((row) => [row.key, row])).values()];
+    last.sort((a, b) => b.timestamp - a.timestamp);
+    while (last.length > 0) {
+      await handle(last.splice(0, TRIM_KEYS));
+      await sleep(this.term.clock, 0, this.term.signal); // SQLite writes on the event loop
+    }
+  }
+
+  async #save(): Promise<void> {
+    const known = new Map(this.#cursors.map(({ prefix, progress }) => [prefix, progress]));
+    await this.term.changeRow(TRIM_PROGRESS_KEY, (value) => mergeTrimProgress(value, known));
+    for (const [prefix, { trimmed }] of known) this.#saved.set(prefix, trimmed);
+    this.#savedAt = this.timeline.position;
+  }
+}
+
+function positionOf({ job, progress }: TrimCursor): number {
+  return job === "trim" ? progress.trimmed : progress.erased;
+}
+
+/** The `PurgeEraser` erases the tombstones of purges. */
+function isDeletion({ leader }: StoredEntry): boolean {
+  return markOf(leader) === "deleted";
+}

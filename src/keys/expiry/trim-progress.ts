@@ -1,0 +1,50 @@
+import { prefixesOverlap } from "../state-prefixes/prefix-checks.ts";
+import { parseFields } from "./due-rows.ts";
+
+/** Key of the `-` row that has the `TrimProgress` of each prefix that was ever trimmed, as a JSON object. */
+export const TRIM_PROGRESS_KEY = "__hedgerow/trimmed";
+
+/** The trimming under one prefix of states, or of their alarms. All fields are timestamps, and only rise. */
+export interface TrimProgress {
+  /** The versions that those up to this timestamp hide may be deleted. Stored before they are. */
+  limit: number;
+  /** The versions that those up to this timestamp hide are deleted. */
+  trimmed: number;
+  /** The newest tombstone that the trimming has passed. */
+  lastTombstone: number;
+  /** The keys that were deleted up to this timestamp are erased. */
+  erased: number;
+}
+
+const FIELDS = ["limit", "trimmed", "lastTombstone", "erased"] as const;
+
+/** The progress by prefix. Leaves out an entry that this release does not understand, so the leader starts again there. */
+export function parseTrimProgress(value: string | null): Map<string, TrimProgress> {
+  const entries = Object.entries(parseFields(value ?? "{}"));
+  return new Map(entries.filter((entry): entry is [string, TrimProgress] => isProgress(entry[1])));
+}
+
+function isProgress(value: unknown): boolean {
+  const fields = Object(value) as Record<string, unknown>;
+  return FIELDS.every((name) => Number.isSafeInteger(fields[name]) && Number(fields[name]) >= 0);
+}
+
+/** The row's next value. No stored timestamp falls, since the leader of another cluster may have written it. */
+export function mergeTrimProgress(
+  value: string | null,
+  known: ReadonlyMap<string, TrimProgress>,
+): string {
+  const merged = parseTrimProgress(value);
+  for (const [prefix, progress] of known) {
+    const greater = { ...(merged.get(prefix) ?? progress) };
+    for (const name of FIELDS) greater[name] = Math.max(greater[name], progress[name]);
+    merged.set(prefix, greater);
+  }
+  return JSON.stringify(Object.fromEntries(merged));
+}
+
+/** A snapshot of this prefix at a position below the result may lack keys. */
+export function trimLimitOf(value: string | null, prefix: string): number {
+  const touched = [...parseTrimProgress(value)].filter(([each]) => prefixesOverlap(each, prefix));
+  return Math.max(0, ...touched.map(([, { limit }]) => limit));
+}

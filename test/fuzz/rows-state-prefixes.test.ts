@@ -1,0 +1,36 @@
+import { expect } from "bun:test";
+import fc from "fast-check";
+import { HedgerowError } from "../../src/errors.ts";
+import { mergeTrimProgress, trimLimitOf } from "../../src/keys/expiry/trim-progress.ts";
+import { parsePrefixSetting } from "../../src/keys/state-prefixes/prefix-setting.ts";
+import { checkProperty, test } from "./kit/rounds.ts";
+
+const damaged = fc.oneof(fc.string(), fc.json());
+
+test("a damaged setting gives prefixes that are not empty, or an error with the fix", async () => {
+  await checkProperty(
+    fc.property(fc.oneof(damaged, fc.constantFrom('[""]', "[7]", '["a/"]')), (text) => {
+      let prefixes: readonly string[];
+      try {
+        prefixes = parsePrefixSetting(text);
+      } catch (error) {
+        expect(HedgerowError.is(error, "store_failed")).toBe(true);
+        return;
+      }
+      expect(prefixes.filter((each) => typeof each !== "string" || each === "")).toEqual([]);
+    }),
+  );
+});
+
+test("damaged progress of the trimming is replaced, and no stored limit falls", async () => {
+  const progressAt = (limit: number) =>
+    new Map([["games/", { limit, trimmed: 0, lastTombstone: 0, erased: 0 }]]);
+  const entries = fc.constantFrom('{"games/":null}', '{"games/":{"limit":"9"}}');
+  await checkProperty(
+    fc.property(fc.oneof(damaged, entries), (text) => {
+      const stored = mergeTrimProgress(mergeTrimProgress(text, progressAt(7)), progressAt(3));
+      const limits = ["", "games/1", "other/"].map((prefix) => trimLimitOf(stored, prefix));
+      expect(limits).toEqual([7, 7, 0]);
+    }),
+  );
+});

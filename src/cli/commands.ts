@@ -154,6 +154,20 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
       },
     },
   },
+  states: {
+    summary: "manage the prefixes whose keys have a state and an alarm",
+    commands: {
+      list: { summary: "list the state prefixes", load: () => import("./states/list.ts") },
+      add: {
+        summary: "give each key under a prefix a state and an alarm",
+        load: () => import("./states/add.ts"),
+      },
+      remove: {
+        summary: "make the keys under a state prefix ordinary keys again",
+        load: () => import("./states/remove.ts"),
+      },
+    },
+  },
   alarms: {
     summary: "count the alarms of each state prefix, and list the late and failed ones",
     load: () => import("./alarms/list.ts"),

@@ -228,6 +228,21 @@ type MethodExamples = {
   shards: Methods["shards"];
   /**
    * @example
+   * const { prefixes } = await client.statePrefixes({});
+   */
+  statePrefixes: Methods["statePrefixes"];
+  /**
+   * @example
+   * const { added } = await client.addStatePrefix({ prefix: "games/" });
+   */
+  addStatePrefix: Methods["addStatePrefix"];
+  /**
+   * @example
+   * await client.removeStatePrefix({ prefix: "games/" });
+   */
+  removeStatePrefix: Methods["removeStatePrefix"];
+  /**
+   * @example
    * for (const { prefix, late, failed } of (await client.alarmCounts({})).prefixes) console.log(prefix, late, failed);
    */
   alarmCounts: Methods["alarmCounts"];

@@ -34,6 +34,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   spillStats: "read",
   claims: "read",
   shards: "read",
+  statePrefixes: "read",
   alarmCounts: "read",
   alarms: "read",
   schedules: "read",
@@ -53,6 +54,8 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   pauseSchedule: "idempotent",
   resumeSchedule: "idempotent",
   retryAlarms: "idempotent",
+  addStatePrefix: "idempotent",
+  removeStatePrefix: "at most once",
   runSchedule: "at most once",
   deleteSchedule: "at most once",
   // A repeated call could hit the next holder, or the next leader.

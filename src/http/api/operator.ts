@@ -1,6 +1,7 @@
 import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { ClientParts } from "../../node/core.ts";
+import { needsStoreError } from "../../node/no-store.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
@@ -17,6 +18,10 @@ export function operatorRoutes(
   // lower levels.
   const log = (action: string, call: ServedCall, fields: LogFields) =>
     parts.logger.warn(`a client asks ${action}`, { ...fields, caller: callerOf(call) });
+  const statePrefixes = () => {
+    if (parts.statePrefixes === null) throw needsStoreError("a state prefix");
+    return parts.statePrefixes;
+  };
   return [
     serve(method.claims, ({ name = "" }, call) => parts.claims.list(name, call)),
     serve(method.revokeLock, ({ name, token }, call) => {
@@ -57,6 +62,22 @@ export function operatorRoutes(
       return {};
     }),
     serve(method.shards, async () => parts.owners.shardsByNode()),
+    serve(method.statePrefixes, async (_, { timeoutMs, signal }) => {
+      await parts.statePrefixes?.refresh({ timeoutMs, signal });
+      return { prefixes: [...(parts.statePrefixes?.all() ?? [])] };
+    }),
+    serve(method.addStatePrefix, async ({ prefix, trimHistory }, call) => {
+      log("to add a state prefix", call, { prefix: shortened(prefix), trimHistory });
+      void parts.owners; // throws if keys have no owners
+      const { timeoutMs, signal } = call;
+      return { added: await statePrefixes().add(prefix, { trimHistory, timeoutMs, signal }) };
+    }),
+    serve(method.removeStatePrefix, async ({ prefix }, call) => {
+      log("to remove a state prefix", call, { prefix: shortened(prefix) });
+      const { timeoutMs, signal } = call;
+      await statePrefixes().remove(prefix, { timeoutMs, signal });
+      return {};
+    }),
   ];
 }
 

@@ -41,6 +41,7 @@ export function loneParts(clock: Clock): ClientParts {
     owners: missingPart("an owner of keys"),
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
+    statePrefixes: null,
     topics: missingPart("a topic"),
     processReporter: { report: async () => undefined },
     reporter: { report: async () => ({}) },

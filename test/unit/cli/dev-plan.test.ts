@@ -43,4 +43,6 @@ test("dev --attach passes the flag to its nodes", () => {
   const node = { number: 1, httpPort: 9090, peerPort: 8080, grpcPort: null };
   const settings = { ...shared, keepVersions: null, keepAge: null, peerPort: 8080, attach: true };
   expect(serveArguments(node, settings)).toContain("--attach");
+  const withPrefix = serveArguments(node, { ...settings, statePrefix: ["games/"] });
+  expect(withPrefix).toContain("--state-prefix=games/");
 });

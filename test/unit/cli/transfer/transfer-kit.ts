@@ -1,6 +1,14 @@
-import { atEnd } from "../../../kit/at-end.ts";
+import { join } from "node:path";
+import { Hedgerow } from "../../../../src/hedgerow.ts";
+import type { HedgerowOptions } from "../../../../src/node/options/options.ts";
+import { silentLogger } from "../../../../src/observe/logger.ts";
+import { systemRuntime } from "../../../../src/runtime/system.ts";
+import { openSqlite } from "../../../../src/store/sqlite/open.ts";
+import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { cli, type Ran } from "../../../kit/cli/cli-kit.ts";
 import { type ListeningNode, startServedCluster } from "../../../kit/http/served-cluster.ts";
+import { STALL_PROOF } from "../../../kit/started.ts";
+import { until } from "../../../kit/wait.ts";
 
 export interface TransferCluster extends ListeningNode {
   /** Runs a command against the cluster's follower. */
@@ -21,6 +29,41 @@ export async function startTransferCluster(): Promise<TransferCluster> {
     return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
   };
   return { ...cluster.follower, run, values };
+}
+
+export interface StateNode extends Pick<TransferCluster, "node" | "run"> {
+  /** Deletes all but the keys' newest versions, as the leader does after a minute. */
+  trimNow(keys: readonly string[]): Promise<void>;
+}
+
+/** Starts one node with shards and its own listener, on a new SQLite file. It stops when the test ends. */
+export async function startStateNode(
+  statePrefixes: readonly string[],
+  options: HedgerowOptions = {},
+): Promise<StateNode> {
+  const path = join(await temporaryFolder(), "hedgerow.db");
+  const node = await Hedgerow.start({
+    store: `sqlite:${path}`,
+    address: "127.0.0.1:0",
+    http: "127.0.0.1:0",
+    logger: silentLogger,
+    shards: 7,
+    statePrefixes,
+    ...STALL_PROOF,
+    ...options,
+  });
+  atEnd(() => node.stop());
+  await until("the node leads", () => node.isLeader);
+  const run = (argv: readonly string[], stdin: string | Uint8Array = "") =>
+    cli([...argv, "--server", node.httpUrl as string], {}, Buffer.from(stdin));
+  const trimNow = async (keys: readonly string[]) => {
+    const tables = { lockTable: "locktable", logTable: "logtable" };
+    const store = await openSqlite({ path, ...tables, runtime: systemRuntime() });
+    atEnd(() => store.close());
+    const all = keys.map((key) => ({ key, before: Number.MAX_SAFE_INTEGER }));
+    await store.log?.trim(all, 1, 1_000, null);
+  };
+  return { node, run, trimNow };
 }
 
 /** An export in version 1 of the format. Written without the product's code, so a change of the format fails. */

@@ -1,0 +1,69 @@
+import { expect, test } from "bun:test";
+import type { HedgerowOptions } from "../../../src/node/options/options.ts";
+import { checkOptions } from "../../../src/node/options/options.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { startStateNode } from "./transfer/transfer-kit.ts";
+
+test("states add, list and remove change the stored prefixes, and name the fix of a refusal", async () => {
+  const { node, run } = await startStateNode([]);
+  const failure = (code: number, text: string) => ({
+    code,
+    stdout: "",
+    stderr: expect.stringContaining(text),
+  });
+  expect(await run(["states", "list"])).toEqual(failure(0, "hedgerow states add"));
+  await node.put("orders/1", "v");
+  expect(await run(["states", "add", "orders/"])).toEqual(
+    failure(1, "states add orders/ --trim-history"),
+  );
+  expect(await run(["states", "add", ""])).toEqual(failure(2, "empty"));
+  const outputs = [];
+  for (const words of [
+    "add orders/ --trim-history",
+    "add games/",
+    "add games/",
+    "add games/ --json",
+    "list",
+    "remove orders/ --json",
+    "list --json",
+  ])
+    outputs.push((await run(["states", ...words.split(" ")])).stdout.replace(/\s+/g, " ").trim());
+  expect(outputs).toEqual([
+    'added the state prefix "orders/"',
+    'added the state prefix "games/"',
+    '"games/" is a state prefix already',
+    expect.stringMatching(/"added": ?false/),
+    "games/ orders/",
+    expect.stringMatching(/"removed": ?"orders\/"/),
+    expect.stringMatching(/"prefixes": ?\[ ?"games\/" ?\]/),
+  ]);
+  expect(await run(["states", "remove", "orders/"])).toEqual(failure(1, "states list"));
+});
+
+test("a node without shards adds no prefix", async () => {
+  const { run } = await startStateNode([], { shards: undefined });
+  expect(await run(["states", "add", "games/"])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("keys have no owners"),
+  });
+});
+
+test.each<[HedgerowOptions, string]>([
+  [{ statePrefixes: ["games/"] }, "keys have no owners"],
+  [{ statePrefixes: ["games/"], shards: 7, logTable: "", tls: "none" }, "log table"],
+  [{ statePrefixes: [""], shards: 7 }, "is empty"],
+  [{ statePrefixes: ["a,b/"], shards: 7 }, "has a comma"],
+  [{ statePrefixes: ["a/", "a/b/"], shards: 7 }, "overlaps"],
+])("the options %j are refused", (options, problem) => {
+  expect(() => checkOptions(options)).toThrow(problem);
+});
+
+test("dev and k8s manifest refuse --state-prefix without --shards, and the manifest passes it on", async () => {
+  const prefixes = ["--state-prefix", "games/", "--state-prefix", "$(a)/"];
+  for (const command of [["dev"], ["k8s", "manifest"]]) {
+    const { code, stderr } = await cli([...command, ...prefixes]);
+    expect([code, stderr]).toEqual([2, expect.stringContaining("give --shards")]);
+  }
+  const { stdout } = await cli(["k8s", "manifest", "--shards", "7", ...prefixes]);
+  expect(stdout).toMatch(/name: HEDGEROW_STATE_PREFIX\s+value: "games\/,\$\$\(a\)\/"/);
+});

@@ -1,19 +1,21 @@
 import { appendFile, writeFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { durationMs } from "@bufbuild/protobuf/wkt";
+import { parseTtl } from "../../api/checks/keys.ts";
 import { HedgerowError, messageOf, usageError } from "../../errors.ts";
-import type { Entry, ListResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf } from "../../rpc/timestamp.ts";
-import { type HedgerowClient, withBulkClient } from "../client.ts";
+import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { createWhole } from "../create-whole.ts";
 import { BULK_CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { exportHeader, exportLine, exportTrailer } from "./export-format.ts";
 import { gzipChunks } from "./gzip-chunks.ts";
-import { KeySpool, type SpooledKey } from "./key-spool.ts";
+import { KeySpool } from "./key-spool.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
+import { readClusterKeys } from "./read-cluster-keys.ts";
 
 /** Limits of one write to the output. */
 const CHUNK_KEYS = 1_000;
@@ -28,7 +30,7 @@ export default command({
       prefix: {
         ...values.anyText("PREFIX"),
         verbatim: true,
-        help: "export only keys with this prefix; empty: all",
+        help: "export only keys with this prefix, and their alarms; empty: all",
       },
     }),
     ...BULK_CLIENT_FLAGS,
@@ -41,7 +43,7 @@ export default command({
       );
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
-    let ephemeral = 0;
+    using ephemeral = new KeySpool();
     const mayBePrefix = file !== "-" && config.prefix === "";
     // This warning comes first, since a prefix is seldom a path that the user can write.
     const looksLikePrefix = mayBePrefix && extname(file) === "";
@@ -55,14 +57,15 @@ export default command({
       const exportedAt = await withBulkClient(context, config, async (client) => {
         const now = await readClusterClock(client, context.runtime.clock);
         const time = now();
-        for await (const entries of readSnapshot(client, config.prefix)) {
-          ephemeral += entries.filter((entry) => entry.ephemeral).length;
-          for (const key of exportedKeys(entries, time)) spool.add(key);
+        const read = { context, client, timeoutMs: config.timeout };
+        for await (const entries of readClusterKeys(read, config.prefix)) {
+          const times = { time, readAt: now() };
+          for (const entry of entries) applyEntry({ spool, ephemeral }, entry, times);
           isPrefixOfKey ||= mayBePrefix && entries.some(({ key }) => key.startsWith(file));
           progress.update("read", spool.count);
         }
         return time;
-      });
+      }).catch(explainReadError);
       progress.erase();
       yield* exportChunks(context, spool, exportedAt);
     }
@@ -76,7 +79,8 @@ export default command({
       );
     if (context.stop.aborted) return; // the last write to stdout may have failed
     if (isPrefixOfKey && !looksLikePrefix) await progress.remark(prefixWarning(file));
-    const leftOut = ephemeral === 0 ? "" : `, and left out ${groupedDigits(ephemeral)} ephemeral`;
+    const leftOut =
+      ephemeral.count === 0 ? "" : `, and left out ${groupedDigits(ephemeral.count)} ephemeral`;
     await progress.remark(`exported ${keyCount(spool.count)}${leftOut}`);
   },
 });
@@ -85,22 +89,11 @@ function prefixWarning(file: string): string {
   return `${file} names the file for all keys: if you meant a prefix, give it with --prefix`;
 }
 
-/** Yields the pages of one moment. Throws `expired` if the cluster no longer has that moment's versions. */
-async function* readSnapshot(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {
-  let page: ListResponse | undefined;
-  do {
-    page = await client
-      .list({ prefix, pageToken: page?.nextPageToken ?? "" })
-      .catch(explainListError);
-    yield page.entries;
-  } while (page.nextPageToken !== "");
-}
-
 function stoppedError(): HedgerowError {
   return new HedgerowError("canceled", "stopped before the end: export again");
 }
 
-function explainListError(cause: unknown): never {
+function explainReadError(cause: unknown): never {
   if (HedgerowError.is(cause, "canceled")) throw stoppedError();
   if (!HedgerowError.is(cause, "expired")) throw cause;
   const problem = "the snapshot expired before all keys were read, so nothing was exported";
@@ -108,19 +101,33 @@ function explainListError(cause: unknown): never {
   throw new HedgerowError("expired", `${problem}: ${fix}`, { cause });
 }
 
-/** The keys that are neither ephemeral nor expired at `time`. */
-function exportedKeys(entries: readonly Entry[], time: number): SpooledKey[] {
-  return entries
-    .filter(({ ephemeral }) => !ephemeral)
-    .map((entry) => ({ key: entry.key, value: entry.value, ttlMs: remainingMs(entry, time) }))
-    .filter(({ ttlMs }) => ttlMs === null || ttlMs > 0);
+/** The cluster's times in milliseconds: the one from which lifetimes count, and the one at which an entry was read. */
+interface EntryTimes {
+  readonly time: number;
+  readonly readAt: number;
 }
 
-/** The entry's lifetime after `time`, both in milliseconds; null if the key stays. */
-function remainingMs({ ttl, timestamp }: Entry, time: number): number | null {
+/** Replaces the key's earlier version. The export has the keys that are neither deleted, ephemeral nor expired. */
+function applyEntry(
+  { spool, ephemeral }: Readonly<Record<"spool" | "ephemeral", KeySpool>>,
+  entry: Entry,
+  times: EntryTimes,
+): void {
+  const { key, value } = entry;
+  const ttlMs = remainingMs(entry, times);
+  if (entry.deleted || entry.ephemeral || (ttlMs !== null && ttlMs <= 0)) spool.delete(key);
+  else spool.set({ key, value, ttlMs });
+  if (entry.ephemeral) ephemeral.set({ key, value: "", ttlMs: null });
+  else ephemeral.delete(key);
+}
+
+/** The entry's lifetime after `time` in milliseconds; null if the key stays. The entry may be newer than `time`. */
+function remainingMs({ ttl, timestamp }: Entry, { time, readAt }: EntryTimes): number | null {
   if (ttl === undefined) return null;
-  const ageMs = Math.floor(time - microsOf(timestamp) / 1e3);
-  return durationMs(ttl) - Math.max(0, ageMs);
+  const ageMs = Math.floor(time - Math.min(readAt, microsOf(timestamp) / 1e3));
+  const ms = durationMs(ttl) - ageMs;
+  // An import refuses more than the longest lifetime.
+  return ageMs < 0 && parseTtl(ms) === null ? durationMs(ttl) : ms;
 }
 
 function* exportChunks(

@@ -1,5 +1,6 @@
 import { HedgerowError, usageError } from "../../errors.ts";
-import { withBulkClient } from "../client.ts";
+import { ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
+import { type HedgerowClient, withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
@@ -7,7 +8,11 @@ import { KeyImporter } from "./key-importer.ts";
 import { KeySpool } from "./key-spool.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
-import { readInput } from "./read-input.ts";
+import { quotedKey, readInput } from "./read-input.ts";
+import { readStatePrefixes } from "./read-state-prefixes.ts";
+
+/** Alarms that are checked at once. */
+const SCAN_KEYS = 100;
 
 export default command({
   operands: {
@@ -49,6 +54,8 @@ export default command({
     }
     const counts = await withBulkClient(context, config, async (client) => {
       const now = await readClusterClock(client, context.runtime.clock);
+      const warning = await silentAlarmsWarning(client, spool);
+      if (warning !== null) await progress.remark(warning);
       const importer = new KeyImporter({ client, replace, dryRun, now, progress });
       try {
         return await importer.importAll(spool);
@@ -68,6 +75,31 @@ export default command({
     else context.stdout.write(summaryLine({ ...counts, invalid }, dryRun));
   },
 });
+
+/** Problem and fix of the input's alarms that are under no state prefix of the cluster; null if there are none. */
+async function silentAlarmsWarning(
+  client: HedgerowClient,
+  spool: KeySpool,
+): Promise<string | null> {
+  let prefixes: readonly string[] | null | undefined;
+  let first: string | undefined;
+  let count = 0;
+  for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: ALARM_ROWS })) {
+    if (prefixes === undefined) prefixes = await readStatePrefixes(client);
+    for (const key of batch.map((alarm) => alarm.key.slice(ALARM_ROWS.length))) {
+      if (prefixes?.some((prefix) => key.startsWith(prefix))) continue;
+      first ??= key;
+      count++;
+    }
+  }
+  if (first === undefined) return null;
+  const alarms = `${groupedDigits(count)} ${count === 1 ? "alarm" : "alarms"}`;
+  const problem = `${alarms} may never ring, such as that of ${quotedKey(first)}`;
+  const add = 'run "hedgerow states add PREFIX --trim-history"';
+  return prefixes === null
+    ? `${problem}, since this node has an older release: update the nodes, then ${add}`
+    : `${problem}, which is under no state prefix: ${add}`;
+}
 
 /** `3 keys: 2 created, 1 unchanged` */
 function summaryLine(counts: Readonly<Record<string, number>>, dryRun: boolean): string {

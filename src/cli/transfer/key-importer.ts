@@ -1,10 +1,11 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../../errors.ts";
 import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
 import { MAX_WRITE_KEYS } from "../../keys/write.ts";
 import type { HedgerowClient } from "../client.ts";
 import { MIN_TTL_MS } from "./export-format.ts";
-import type { KeySpool, SpooledKey } from "./key-spool.ts";
+import { KeySpool, type SpooledKey, type SpoolPart } from "./key-spool.ts";
 import type { ProgressLine } from "./progress-line.ts";
 import { quotedKey } from "./read-input.ts";
 
@@ -45,22 +46,49 @@ export class KeyImporter {
 
   /** Returns the number of keys for each outcome. After an error, waits for the transactions in progress. */
   async importAll(spool: KeySpool): Promise<ImportCounts> {
+    using kept = new KeySpool();
+    // Alarms come last: one that is due rings at once, and a node drops it if its key has no state.
+    await this.#importPart(spool, { without: ALARM_ROWS }, kept);
+    await this.#importPart(spool, { with: ALARM_ROWS }, kept);
+    return this.#counts;
+  }
+
+  /** `kept` collects the keys whose values in the cluster stay. */
+  async #importPart(spool: KeySpool, part: SpoolPart, kept: KeySpool): Promise<void> {
     const { progress, dryRun } = this.options;
     // The workers share the generator. The first error closes it, which ends the other workers.
-    const batches = spool.batches(MAX_WRITE_KEYS, BATCH_BYTES);
+    const batches = spool.batches(MAX_WRITE_KEYS, BATCH_BYTES, part);
     const work = async () => {
       for (const batch of batches) {
-        await this.#record(await this.#importBatch(batch));
+        await this.#record(
+          await this.#importBatch(await this.#withoutStaleAlarms(batch, kept)),
+          kept,
+        );
         progress.update(dryRun ? "compared" : "imported", this.#done, spool.count);
       }
     };
     const workers = Array.from({ length: CONCURRENT_BATCHES }, work);
     try {
       await Promise.all(workers);
-      return this.#counts;
     } finally {
       await Promise.allSettled(workers);
     }
+  }
+
+  /** An alarm belongs to the state in the input. It would ring for another one, or again after an earlier import. */
+  async #withoutStaleAlarms(batch: readonly SpooledKey[], kept: KeySpool): Promise<SpooledKey[]> {
+    const isStale = ({ key }: SpooledKey) =>
+      key.startsWith(ALARM_ROWS) && kept.has(key.slice(ALARM_ROWS.length));
+    const { stale = [], others = [] } = Object.groupBy(batch, (each) =>
+      isStale(each) ? "stale" : "others",
+    );
+    for (const { key } of stale) {
+      this.#counts.kept++;
+      this.#done++;
+      const remark = "is left out, since its key's state is kept: --replace replaces both";
+      await this.options.progress.remark(`${quotedKey(key)} ${remark}`);
+    }
+    return others;
   }
 
   /** First assumes that all keys are new, which needs no read. After a conflict, reads the keys and plans again. */
@@ -105,11 +133,12 @@ export class KeyImporter {
     if (puts.length > 0) await this.options.client.transact({ conditions, puts });
   }
 
-  async #record(plan: readonly PlannedKey[]): Promise<void> {
+  async #record(plan: readonly PlannedKey[], kept: KeySpool): Promise<void> {
     for (const { key, outcome } of plan) {
       this.#counts[outcome]++;
       this.#done++;
       if (outcome !== "kept") continue;
+      kept.add({ key, value: "", ttlMs: null });
       const remark = "exists with another value or lifetime, and is kept: --replace replaces it";
       await this.options.progress.remark(`${quotedKey(key)} ${remark}`);
     }

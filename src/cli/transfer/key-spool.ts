@@ -13,6 +13,11 @@ export interface SpooledKey {
 
 type SpoolRow = [key: Uint8Array, value: Uint8Array, ttlMs: number | null, since: number | null];
 
+/** The keys with a prefix, or all others. */
+export type SpoolPart = { readonly with: string } | { readonly without: string };
+
+type KeyRange = [from: Uint8Array, until: Uint8Array];
+
 interface StoredRow {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -28,7 +33,8 @@ export class KeySpool implements Disposable {
   #count = 0;
   readonly #database = new Database(":memory:");
   readonly #insert: Statement<never, SpoolRow>;
-  readonly #selectAll: Statement<StoredRow, []>;
+  readonly #delete: Statement<never, [key: Uint8Array]>;
+  readonly #selectKey: Statement<unknown, [key: Uint8Array]>;
   readonly #selectSame: Statement<unknown, [key: Uint8Array, value: Uint8Array, stays: boolean]>;
 
   constructor() {
@@ -37,7 +43,8 @@ export class KeySpool implements Disposable {
       CREATE TEMP TABLE spool (key BLOB UNIQUE, value BLOB, ttl INTEGER, since INTEGER);
       BEGIN`);
     this.#insert = this.#database.query("INSERT OR IGNORE INTO spool VALUES (?, ?, ?, ?)");
-    this.#selectAll = this.#database.query("SELECT key, value, ttl, since FROM spool ORDER BY key");
+    this.#delete = this.#database.query("DELETE FROM spool WHERE key = ?");
+    this.#selectKey = this.#database.query("SELECT 1 FROM spool WHERE key = ?");
     this.#selectSame = this.#database.query(
       "SELECT 1 FROM spool WHERE key = ? AND value = ? AND (ttl IS NULL) = ?",
     );
@@ -49,23 +56,46 @@ export class KeySpool implements Disposable {
 
   /** Keeps the first entry of a key. Returns false if that entry has another value, or only one of both has a lifetime. */
   add({ key, value, ttlMs, exportedAt }: SpooledKey): boolean {
-    try {
+    return withTemporaryFile(() => {
       const bytes = [Buffer.from(key), Buffer.from(value)] as const;
       const since = ttlMs === null ? null : (exportedAt ?? null);
       const { changes } = this.#insert.run(...bytes, ttlMs, since);
       this.#count += changes;
       return changes === 1 || this.#selectSame.get(...bytes, ttlMs === null) !== null;
-    } catch (error) {
-      throw error instanceof SQLiteError ? temporaryFileError(error) : error;
-    }
+    });
   }
 
-  /** Yields all keys in the order of their bytes. A batch ends before it exceeds a limit, but has at least one key. */
-  *batches(maxKeys: number, maxBytes: number): Generator<SpooledKey[]> {
+  /** Replaces the key's earlier entry. */
+  set(entry: SpooledKey): void {
+    const before = this.#count;
+    this.add(entry);
+    if (this.#count > before) return;
+    this.delete(entry.key);
+    this.add(entry);
+  }
+
+  delete(key: string): void {
+    if (this.#count === 0) return;
+    this.#count -= withTemporaryFile(() => this.#delete.run(Buffer.from(key)).changes);
+  }
+
+  has(key: string): boolean {
+    return this.#count > 0 && this.#selectKey.get(Buffer.from(key)) !== null;
+  }
+
+  /**
+   * Yields the keys in the order of their bytes, by default all. A batch ends before it exceeds a limit, but has at least
+   * one key.
+   */
+  *batches(
+    maxKeys: number,
+    maxBytes: number,
+    part: SpoolPart = { with: "" },
+  ): Generator<SpooledKey[]> {
     const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
     let batch: SpooledKey[] = [];
     let batchBytes = 0;
-    for (const { key, value, ttl, since } of this.#selectAll.iterate()) {
+    for (const { key, value, ttl, since } of this.#select(part)) {
       const bytes = key.length + value.length;
       if (batch.length === maxKeys || (batch.length > 0 && batchBytes + bytes > maxBytes)) {
         yield batch;
@@ -79,8 +109,24 @@ export class KeySpool implements Disposable {
     if (batch.length > 0) yield batch;
   }
 
+  #select(part: SpoolPart): Iterable<StoredRow> {
+    const from = Buffer.from("with" in part ? part.with : part.without);
+    const until = Buffer.concat([from, Buffer.of(0xff)]); // no UTF-8 has this byte
+    const condition = "with" in part ? "key >= ? AND key < ?" : "NOT (+key >= ? AND +key < ?)";
+    const text = `SELECT key, value, ttl, since FROM spool WHERE ${condition} ORDER BY key`;
+    return this.#database.query<StoredRow, KeyRange>(text).iterate(from, until);
+  }
+
   [Symbol.dispose](): void {
     this.#database.close();
+  }
+}
+
+function withTemporaryFile<T>(write: () => T): T {
+  try {
+    return write();
+  } catch (error) {
+    throw error instanceof SQLiteError ? temporaryFileError(error) : error;
   }
 }
 

@@ -47,3 +47,33 @@ test.each([...DIRECTIONS])(
   },
   180_000,
 );
+
+test("a node of the last release ends a list of states that a current node began, and continues any other", async () => {
+  const folder = await temporaryFolder();
+  const released = [process.execPath, await LAST_RELEASE.extract(join(folder, "released"))];
+  const current = await serve(folder, ["--shards", "7", "--state-prefix", "games/"]);
+  const older = await serve(folder, ["--shards", "7"], released);
+  await using first = connect(current.url, { timeoutMs: 60_000 });
+  await using second = connect(older.url, { timeoutMs: 60_000 });
+  for (const key of ["games/1", "games/2", "other/1", "other/2"]) await first.put(key, "{}");
+  const outcomes = [];
+  for (const prefix of ["", "games/", "other/"]) {
+    const pageToken = (await first.list({ prefix, limit: 1 })).nextPageToken ?? "";
+    for (const cluster of [first, second]) {
+      const page = cluster.list({ prefix, limit: 1, pageToken });
+      outcomes.push(await page.then(({ entries }) => entries[0]?.key).catch(({ code }) => code));
+    }
+  }
+  expect(outcomes).toEqual(["games/2", "expired", "games/2", "expired", "other/2", "other/2"]);
+
+  // Each command exports the states and their alarms through each node.
+  await first.put("__alarms/games/1", '{"error":"failed"}');
+  for (const [program, url, ...flags] of [
+    [released, current.url],
+    [PROGRAM, older.url, "--prefix", "games/"],
+  ] as const) {
+    const command = startProcess(["export", "--server", url, ...flags], folder, {}, program);
+    expect(await command.ended(), command.stderr).toBe(0);
+    expect(command.stdout).toMatch(/"__alarms\/games\/1".*"games\/1".*"games\/2".*"end":true/s);
+  }
+}, 180_000);

@@ -1,0 +1,95 @@
+import { HedgerowError } from "../../errors.ts";
+import type { Entry, ListResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { formatCursor, parseCursor } from "../../keys/read/cursor.ts";
+import { ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
+import { prefixesOverlap } from "../../keys/state-prefixes/prefix-checks.ts";
+import { exceeds, MAX_KEY_BYTES } from "../../limits.ts";
+import type { HedgerowClient } from "../client.ts";
+import type { CliContext } from "../context.ts";
+import { readStatePrefixes } from "./read-state-prefixes.ts";
+
+interface ClusterRead {
+  readonly context: CliContext;
+  readonly client: HedgerowClient;
+  /** Maximum milliseconds without progress. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Yields versions of the keys with a prefix, and of their alarms. The last version of each key, which may be a deletion,
+ * belongs to one moment. Throws `expired` if the cluster no longer has the versions.
+ */
+export async function* readClusterKeys(read: ClusterRead, prefix: string): AsyncGenerator<Entry[]> {
+  const prefixes = withAlarmRows(prefix);
+  const states = await readStatePrefixes(read.client);
+  const rowPrefixes = states?.flatMap((each) => [each, ALARM_ROWS + each]);
+  if (rowPrefixes?.some((each) => prefixesOverlap(each, prefix)) === false) {
+    // No step changes these keys, or the alarms that a removed prefix has left.
+    for (const each of prefixes) yield* listPages(read.client, each);
+    return;
+  }
+  // The versions of a list's moment may be trimmed after a minute. A watch continues with the newer ones.
+  const ends: number[] = [];
+  for (const each of prefixes) ends.push(yield* watchUntilSynced(read, { prefix: each }));
+  const [first, last] = [Math.min(...ends), Math.max(...ends)];
+  if (first === last) return;
+  // Only a watch of all keys brings two prefixes to the same moment.
+  const cursor = formatCursor({ at: first, snapshot: null }, "");
+  for await (const entries of watchUntilSynced(read, { prefix: "", cursor, minPosition: last }))
+    yield entries.filter(({ key }) => prefixes.some((each) => key.startsWith(each)));
+}
+
+/** The prefix, and that of its keys' alarms unless it has them itself, or they cannot exist. */
+function withAlarmRows(prefix: string): string[] {
+  const alarms = ALARM_ROWS + prefix;
+  const isNeedless = alarms.startsWith(prefix) || prefix.startsWith(ALARM_ROWS);
+  return isNeedless || exceeds(alarms, MAX_KEY_BYTES) ? [prefix] : [prefix, alarms];
+}
+
+async function* listPages(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {
+  let page: ListResponse | undefined;
+  do {
+    page = await client.list({ prefix, pageToken: page?.nextPageToken ?? "" });
+    yield page.entries;
+  } while (page.nextPageToken !== "");
+}
+
+interface WatchRange {
+  readonly prefix: string;
+  /** Default: the watch begins with a snapshot. */
+  readonly cursor?: string;
+  /** A timestamp that the watch must reach, even if it shares an earlier read with other watchers. */
+  readonly minPosition?: number;
+}
+
+/** Yields the versions up to the table's end. Returns that position. */
+async function* watchUntilSynced(
+  { context: { runtime, stop }, client, timeoutMs }: ClusterRead,
+  { prefix, cursor = "", minPosition = 0 }: WatchRange,
+): AsyncGenerator<Entry[], number> {
+  // A watch outlasts any outage, so it needs a timeout of its own.
+  const stalled = new AbortController();
+  const startTimer = () => runtime.clock.schedule(timeoutMs, () => stalled.abort());
+  let timer = startTimer();
+  let problem = "the node sends no keys";
+  try {
+    const call = { timeoutMs: Infinity, signal: AbortSignal.any([stop, stalled.signal]) };
+    for await (const batch of client.watchPrefix({ prefix, cursor }, call)) {
+      problem = batch.outage?.message ?? problem;
+      if (batch.cursor === cursor && !batch.synced) continue;
+      cursor = batch.cursor;
+      timer.cancel();
+      yield batch.entries;
+      const position = parseCursor("export: the cursor", cursor, prefix)?.at ?? 0;
+      if (batch.synced && position >= minPosition) return position;
+      timer = startTimer();
+    }
+    throw new HedgerowError("unavailable", "the node ended the stream of keys: export again");
+  } catch (cause) {
+    if (!stalled.signal.aborted) throw cause;
+    const message = `no progress within ${timeoutMs} ms (${problem}): check the nodes and their database, and export again`;
+    throw new HedgerowError("timeout", message, { cause });
+  } finally {
+    timer.cancel();
+  }
+}

@@ -164,8 +164,10 @@ func TestFieldsAreThoseOfEncodingJSON(t *testing.T) {
 		Named   `json:"named"`
 		Hidden  int
 		Ignored func() `json:"-"`
-		Dash    int    `json:"-,"`
-		Invalid int    `json:"a\\b"`
+		//lint:ignore SA5008 the tag names the field "-"
+		Dash int `json:"-,"`
+		//lint:ignore SA5008 encoding/json ignores the name
+		Invalid int `json:"a\\b"`
 	}
 	const stored = `{"Promoted":1,"Won":2,"named":{"N":3},"Hidden":4,"-":5,"Invalid":6,"Both":7,"Ignored":8}`
 	var want state

@@ -133,7 +133,12 @@ export class AlarmAttempts {
       return { kind: "no_handler", error: `${problem}: run a service that has an alarm handler` };
     }
     const number = attempts + 1;
-    const alarm = { ...before, at: this.#retryAt(number), attempts: number, unended: unended + 1 };
+    const alarm = {
+      ...before,
+      at: this.#retryAt(before, number),
+      attempts: number,
+      unended: unended + 1,
+    };
     const begun = await keys.commit(owned, stored, { alarm });
     return begun && { turn, prefix, number, timeoutMs, before, stored: begun };
   }
@@ -200,7 +205,7 @@ export class AlarmAttempts {
     const alarm: StoredAlarm =
       attempts >= MAX_ATTEMPTS || unended >= MAX_UNENDED
         ? { attempts, error }
-        : { at: this.#retryAt(attempts), attempts, ...(unended > 0 && { unended }), error };
+        : { at: this.#retryAt(before, attempts), attempts, ...(unended > 0 && { unended }), error };
     metrics.alarms.failed++;
     this.#warn(owned.key, alarm);
     await keys.commit(owned, stored, { alarm }, "alarm");
@@ -223,10 +228,10 @@ export class AlarmAttempts {
     else this.#warner.warn("alarm", "an alarm has failed: see `hedgerow alarms --failed`", fields);
   }
 
-  /** Time of the attempt after this one, in milliseconds since the epoch. */
-  #retryAt(attempt: number): number {
+  /** Time of the attempt after this one, in milliseconds since the epoch. It is not early if the clock was set back. */
+  #retryAt({ at = 0 }: StoredAlarm, attempt: number): number {
     const jitter = 1 + this.options.runtime.random.next() / 2;
-    return Math.ceil(this.#wallMs() + FIRST_PAUSE_MS * 2 ** (attempt - 1) * jitter);
+    return Math.max(at, Math.ceil(this.#wallMs() + FIRST_PAUSE_MS * 2 ** (attempt - 1) * jitter));
   }
 
   #wallMs(): number {
@@ -243,7 +248,7 @@ function handlerEndOf(thrown: unknown, turn: OwnTurn, operation: Operation): Han
   if (turn.isHandedOver()) return { kind: "uncounted", error: keyMovedError(key) };
   if (heldForMs === 0) {
     const problem = "the owner lost the key during the attempt";
-    return { kind: "unended", error: `${problem}: check whether the handler blocks its process` };
+    return { kind: "failed", error: `${problem}: see the log of its node` };
   }
   if (operation.ended?.code !== "timeout")
     return { kind: "failed", error: handlerFailedError(thrown).message };

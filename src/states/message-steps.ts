@@ -26,7 +26,7 @@ export class MessageSteps {
   /** Returns the reply. Throws the error for the sender. The caller has the key's turn. */
   async handle(prefix: string, message: StepMessage): Promise<Uint8Array> {
     const { keys, metrics } = this.options;
-    const { context, arrivedAt } = message;
+    const { context, sender, arrivedAt } = message;
     let verdict: Verdict | null;
     try {
       const cached = keys.cached(context);
@@ -34,7 +34,7 @@ export class MessageSteps {
       verdict ??= await this.#step(prefix, message, await keys.load(context), -Infinity);
     } catch (error) {
       keys.forget(context.key);
-      metrics.messages[endOf(error, context.signal)]++;
+      metrics.messages[endOf(error, sender)]++;
       throw error;
     }
     if (verdict instanceof Uint8Array) return verdict;
@@ -69,12 +69,13 @@ export class MessageSteps {
   /** Returns the handler's outcome, or the error of its rejection. Throws if it has failed, or its signal has aborted. */
   async #callHandler(
     prefix: string,
-    { data, context }: StepMessage,
+    message: StepMessage,
     stored: StoredKey,
   ): Promise<StepOutcome | HedgerowError> {
+    const { data, context } = message;
     const state = stateForStep(context.key, stored);
     const request = { prefix, state, data, alarmAt: stored.alarm.value?.at ?? null };
-    checkWanted(context);
+    checkWanted(message);
     let outcome: StepOutcome | HedgerowError;
     try {
       outcome = await this.options.runner.run(request, context);
@@ -83,20 +84,20 @@ export class MessageSteps {
       if (isRelayed(thrown, "outcome_unknown")) throw noResultError(context.key);
       outcome = isRejected(thrown) ? rejectedError(thrown) : handlerFailedError(thrown);
     }
-    checkWanted(context);
+    checkWanted(message);
     if (outcome instanceof HedgerowError && outcome.code !== "rejected") throw outcome;
     return outcome;
   }
 }
 
 /** Throws if the key has moved, or the sender has left. */
-function checkWanted(context: StepMessage["context"]): void {
+function checkWanted({ context, sender }: StepMessage): void {
   if (context.heldForMs === 0) throw keyMovedError(context.key);
-  context.signal.throwIfAborted();
+  sender.throwIfAborted();
 }
 
-function endOf(error: unknown, signal: AbortSignal): StepEnd {
+function endOf(error: unknown, sender: AbortSignal): StepEnd {
   if (HedgerowError.is(error, "outcome_unknown")) return "unknown";
-  const isAbort = signal.aborted && error === signal.reason;
+  const isAbort = sender.aborted && error === sender.reason;
   return isAbort || HedgerowError.is(error, "moved") ? "discarded" : "failed";
 }

@@ -1,0 +1,205 @@
+// Steps in an attached process, which runs the real client.
+import { create } from "@bufbuild/protobuf";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import type { AttachServer } from "../../../src/attach/attach-server.ts";
+import { AttachedMember } from "../../../src/client/attach/attached-member.ts";
+import * as wire from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  formatPrefixSetting,
+  prefixSettingName,
+} from "../../../src/keys/state-prefixes/prefix-setting.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { NodeLink } from "../attach/node-link.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { Machine } from "../world/machine.ts";
+import { KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+type Handlers = ConstructorParameters<typeof AttachedMember>[0]["handlers"];
+
+/** One node with `--attach`. */
+class AttachedStory extends StepStory {
+  constructor() {
+    super({ nodes: 1, attach: () => true });
+  }
+
+  get server(): AttachServer {
+    return this.client.core.attachServer as AttachServer;
+  }
+
+  /** Attaches a process, by default with the story's handlers. */
+  attach(handlers: Handlers = { steps: this.handlers.runner }) {
+    const { cluster } = this;
+    const machine = new Machine(cluster.scheduler);
+    const node = cluster.nodes[0] as SimulatedNode;
+    const calls = new NodeLink(cluster, node, { name: "service", machine }, cluster.prng.fork());
+    const runtime = { clock: machine, random: cluster.prng.fork() };
+    const member = new AttachedMember({
+      runtime,
+      logger: silentLogger,
+      calls,
+      handlers,
+      process: "service",
+    });
+    this.value(member.start());
+    const crash = () => {
+      calls.closeConnections();
+      machine.kill();
+    };
+    return { close: () => member.close(), crash };
+  }
+}
+
+function attachRequest(...prefixes: string[]): wire.AttachRequest {
+  const handlers = prefixes.map((prefix) => ({ prefix }));
+  return create(wire.AttachRequestSchema, { stateHandlers: { handlers } });
+}
+
+test("a process gets the state and the alarm's time, and the node stores its changes", () => {
+  const story = new AttachedStory();
+  story.attach();
+  story.send("move alarm:1000");
+  const alarmTimes: unknown[] = [];
+  story.handlers.beforeMessage = ({ alarmTime }) => alarmTimes.push(alarmTime?.getTime());
+  expect(story.errorOf("reject")?.rejection).toEqual({ code: "no", text: "1" });
+  expect(alarmTimes).toEqual([story.alarm?.at]);
+  story.pass(2_000);
+  expect([story.handlers.attempts, story.game, story.alarm]).toEqual([
+    [1],
+    { moves: 1, rings: 1 },
+    null,
+  ]);
+});
+
+test("Attach refuses an unknown or repeated prefix, and first reads one that is new", () => {
+  const story = new AttachedStory();
+  const { server } = story;
+  const attach = async (request: wire.AttachRequest) => {
+    await server.learnPrefixes(request);
+    return server.attach(request);
+  };
+  const codeOf = (...prefixes: string[]) =>
+    story.outcome(attach(attachRequest(...prefixes))).error?.code;
+  expect([codeOf("new/"), codeOf("games"), codeOf(PREFIX, PREFIX), codeOf("")]).toEqual([
+    "not_found",
+    "not_found",
+    "invalid_argument",
+    "invalid_argument",
+  ]);
+  const { settings } = story.cluster.database.connect();
+  const name = prefixSettingName("simulated");
+  story.value(
+    settings.change(name, story.value(settings.read(name)), formatPrefixSetting([PREFIX, "new/"])),
+  );
+  expect(story.value(attach(attachRequest(PREFIX, "new/"))).runsSteps).toBe(true);
+});
+
+test("a node without shards refuses handlers of states", () => {
+  const story = new StepStory(
+    { nodes: 1, attach: () => true },
+    { sharding: undefined, statePrefixes: [] },
+  );
+  const server = story.settledLeader().core.attachServer as AttachServer;
+  expect(() => server.attach(attachRequest(PREFIX))).toThrow("--shards");
+});
+
+test("a key under a state prefix never reaches a process's onKey", () => {
+  const story = new AttachedStory();
+  story.attach({ onKey: () => "plain" });
+  expect(story.value(story.start("", {}, "other"))).toBe("plain");
+  expect(story.errorOf("move")).toMatchObject({
+    code: "no_handler",
+    message: expect.stringContaining("keyStates"),
+  });
+});
+
+test("the keys of a removed prefix reach neither handler of a process", () => {
+  const story = new AttachedStory();
+  story.attach({ steps: story.handlers.runner, onKey: () => "plain" });
+  story.send("move");
+  story.value(story.client.core.log.statePrefixes.remove(PREFIX));
+  expect(story.errorOf("move")?.message).toContain("its state prefix was removed");
+});
+
+test("an alarm waits for a process that handles alarms", () => {
+  const story = new AttachedStory();
+  const withoutAlarm = { [PREFIX]: { initial: {}, onMessage: () => {} } };
+  const older = story.attach({ steps: new KeyStateRunner("keyStates", withoutAlarm, () => null) });
+  story.put({ moves: 1 });
+  story.put({ at: 0 }, `__alarms/${KEY}`);
+  story.pass(3_000);
+  expect(story.alarm).toEqual({ at: 0 });
+  story.attach();
+  story.value(older.close());
+  story.pass(3_000);
+  expect([story.handlers.attempts, story.alarm]).toEqual([[1], null]);
+});
+
+test.each([
+  ["no change", undefined, "without a change"],
+  ["a state that is no object", { state: "[]" }, "no JSON object"],
+  ["an alarm without a state", { alarmInMs: 5 }, "without a state"],
+])("a result with %s fails the step, and stores nothing", (_, change, problem) => {
+  const story = new AttachedStory();
+  story.attach();
+  const { server } = story;
+  const finish = server.finish.bind(server);
+  using _finish = spyOn(server, "finish").mockImplementation((request) => {
+    for (const result of request.results)
+      result.change = change && create(wire.StepChangeSchema, change);
+    finish(request);
+  });
+  expect(story.errorOf("move")).toMatchObject({
+    code: "handler_failed",
+    message: expect.stringContaining(problem),
+  });
+  expect([story.game, story.alarm]).toEqual([null, null]);
+});
+
+test("a message whose process dies fails, says that nothing was stored, and reaches no other process", () => {
+  const story = new AttachedStory();
+  const active = story.attach();
+  story.send("move");
+  story.attach();
+  story.handlers.beforeMessage = active.crash;
+  expect(story.errorOf("move")).toMatchObject({
+    code: "handler_failed",
+    message: expect.stringContaining("nothing was stored"),
+  });
+  expect([story.handlers.seen, story.game?.moves]).toEqual([[0, 1], 1]);
+});
+
+test("an alarm that kills three processes has failed", () => {
+  const story = new AttachedStory();
+  let process = story.attach();
+  story.handlers.onAlarm = () => process.crash();
+  story.send("alarm:0");
+  for (const attempt of [1, 2, 3]) {
+    story.untilAttempts(attempt, 20_000);
+    process = story.attach();
+  }
+  story.pass(15_000);
+  expect(story.handlers.attempts).toEqual([1, 2, 3]);
+  expect(story.alarm).toEqual({ attempts: 3, error: expect.stringContaining("without a result") });
+});
+
+test.each(["a standby", "no standby"])(
+  "with %s, an attempt that its closing process cancels does not count",
+  (other) => {
+    const story = new AttachedStory();
+    const active = story.attach();
+    // The result follows the renewal that drops the role. An earlier one would count as an ordinary failure.
+    story.handlers.onAlarm = (step) => untilAborted(step).finally(() => story.sleep(50));
+    story.send("alarm:0");
+    if (other === "a standby") story.attach();
+    story.untilAttempts(1, 2_000);
+    story.handlers.onAlarm = () => {};
+    story.value(active.close());
+    if (other === "no standby") story.attach();
+    story.pass(5_000);
+    expect([story.handlers.attempts, story.game?.rings]).toEqual([[1, 1], 1]);
+  },
+);

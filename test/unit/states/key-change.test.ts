@@ -1,0 +1,44 @@
+import { expect, test } from "bun:test";
+import type { StepOutcome } from "../../../src/api/step-runner.ts";
+import type { KeyChange, StoredKey } from "../../../src/states/stored-keys.ts";
+import { keyChangeOf } from "../../../src/states/key-change.ts";
+
+type Outcome = Omit<StepOutcome, "reply">;
+
+const NOW = 1_000.25;
+const CENTURY_MS = 100 * 365 * 86_400_000;
+const row = <Value>(value: Value) => ({ value, version: "", timestamp: 0 });
+const ABSENT: StoredKey = { state: row(null), alarm: row(null), token: "1", checkedAt: 0 };
+const PRESENT: StoredKey = {
+  ...ABSENT,
+  state: row("{}"),
+  alarm: row({ attempts: 10, error: "broken" }),
+};
+const stateOf = (bytes: number) => `{"a":"${"é".repeat((bytes - 8) / 2)}"}`;
+
+test.each<[string, StoredKey, Outcome, KeyChange | null]>([
+  ["the stored state", PRESENT, { state: "{}" }, null],
+  ["the deletion of nothing", ABSENT, { delete: true }, null],
+  ["a deletion", PRESENT, { delete: true }, { state: null, alarm: null }],
+  ["a canceled alarm", PRESENT, { cancelAlarm: true }, { alarm: null }],
+  ["a negative delay", PRESENT, { alarmInMs: -5 }, { alarm: { at: 1_001 } }],
+  ["the longest delay", PRESENT, { alarmInMs: CENTURY_MS }, { alarm: { at: CENTURY_MS + 1_001 } }],
+  ["the largest state", ABSENT, { state: stateOf(65_536) }, { state: stateOf(65_536) }],
+])("an outcome with %s changes only the rows that differ", (_, stored, outcome, change) => {
+  expect(keyChangeOf("k", stored, outcome, NOW)).toEqual(change);
+});
+
+test.each<[string, Outcome]>([
+  ["65538 bytes", { state: stateOf(65_538) }],
+  ["no JSON object", { state: "" }],
+  ["no JSON object", { state: "null" }],
+  ["no JSON object", { state: '{"a":"\ud800"}' }],
+  ["invalid delay", { state: "{}", alarmInMs: Number.NaN }],
+  ["invalid delay", { state: "{}", alarmInMs: CENTURY_MS + 1 }],
+  ["sets the alarm and cancels it", { state: "{}", alarmInMs: 1, cancelAlarm: true }],
+  ["without a state", { alarmInMs: 1 }],
+  ["deletion alone", { delete: true, state: "{}" }],
+  ["deletion alone", { delete: true, alarmInMs: 0 }],
+])("an invalid outcome is refused with %p", (problem, outcome) => {
+  expect(() => keyChangeOf("k", ABSENT, outcome, NOW)).toThrow(problem);
+});

@@ -121,7 +121,7 @@ test.each([
   await until("nothing remains", () => remainsIn(folder).length === 0);
 });
 
-describe.each(["lost lock", "lost leadership"])("the guide's program %j", (program) => {
+describe.each(["lost lock", "lost leadership", "alarms"])("the guide's program %j", (program) => {
   test.each([RUNNERS.pytest, RUNNERS["go test"], RUNNERS.Vitest])(
     "passes in $language",
     (runner) => {

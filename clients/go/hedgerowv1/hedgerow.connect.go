@@ -418,7 +418,7 @@ type HedgerowServiceClient interface {
 	//
 	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
-	// Returns a page of the stored alarms, in the order of their keys.
+	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
@@ -1709,7 +1709,7 @@ type HedgerowServiceHandler interface {
 	//
 	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
-	// Returns a page of the stored alarms, in the order of their keys.
+	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)

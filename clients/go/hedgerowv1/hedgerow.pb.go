@@ -31,7 +31,7 @@ const (
 	AlarmPhase_ALARM_PHASE_UNSPECIFIED AlarmPhase = 0
 	// The alarm will ring, and is not late.
 	AlarmPhase_ALARM_PHASE_PENDING AlarmPhase = 1
-	// The alarm has been due for over 10 seconds.
+	// The alarm has been due for over 10 seconds, and its handler does not run.
 	AlarmPhase_ALARM_PHASE_LATE AlarmPhase = 2
 	// The alarm rings no more until RetryAlarms.
 	AlarmPhase_ALARM_PHASE_FAILED AlarmPhase = 3
@@ -6761,7 +6761,7 @@ type AlarmCountsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One element for each state prefix, sorted.
 	Prefixes []*PrefixAlarms `protobuf:"bytes,1,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
-	// Whether the leader still reads the alarms, so the counts may be too low.
+	// Whether the counts are inexact: the leader still reads the alarms, or has too many to keep all in memory.
 	Partial       bool `protobuf:"varint,2,opt,name=partial,proto3" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6817,7 +6817,7 @@ type PrefixAlarms struct {
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// Number of alarms that will ring, including the late ones.
 	Pending uint32 `protobuf:"varint,2,opt,name=pending,proto3" json:"pending,omitempty"`
-	// Number of alarms that have been due for over 10 seconds.
+	// Number of alarms that have been due for over 10 seconds, and whose handlers do not run.
 	Late uint32 `protobuf:"varint,3,opt,name=late,proto3" json:"late,omitempty"`
 	// Number of alarms that ring no more until RetryAlarms.
 	Failed        uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
@@ -6957,7 +6957,7 @@ func (x *AlarmsRequest) GetLimit() uint32 {
 
 type AlarmsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The alarms. A page may be empty although more pages follow.
+	// The alarms. A page may be short or empty although more pages follow.
 	Alarms []*AlarmStatus `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty"`
 	// Pass this as `after` for the next page. Empty: this is the last page.
 	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`

@@ -3435,7 +3435,7 @@ export type AlarmCountsResponse = Message<"hedgerow.v1.AlarmCountsResponse"> & {
   prefixes: PrefixAlarms[];
 
   /**
-   * Whether the leader still reads the alarms, so the counts may be too low.
+   * Whether the counts are inexact: the leader still reads the alarms, or has too many to keep all in memory.
    *
    * @generated from field: bool partial = 2;
    */
@@ -3468,7 +3468,7 @@ export type PrefixAlarms = Message<"hedgerow.v1.PrefixAlarms"> & {
   pending: number;
 
   /**
-   * Number of alarms that have been due for over 10 seconds.
+   * Number of alarms that have been due for over 10 seconds, and whose handlers do not run.
    *
    * @generated from field: uint32 late = 3;
    */
@@ -3534,7 +3534,7 @@ export const AlarmsRequestSchema: GenMessage<AlarmsRequest> = /*@__PURE__*/
  */
 export type AlarmsResponse = Message<"hedgerow.v1.AlarmsResponse"> & {
   /**
-   * The alarms. A page may be empty although more pages follow.
+   * The alarms. A page may be short or empty although more pages follow.
    *
    * @generated from field: repeated hedgerow.v1.AlarmStatus alarms = 1;
    */
@@ -5835,7 +5835,7 @@ export enum AlarmPhase {
   PENDING = 1,
 
   /**
-   * The alarm has been due for over 10 seconds.
+   * The alarm has been due for over 10 seconds, and its handler does not run.
    *
    * @generated from enum value: ALARM_PHASE_LATE = 2;
    */
@@ -6429,7 +6429,7 @@ export const HedgerowService: GenService<{
     output: typeof AlarmCountsResponseSchema;
   },
   /**
-   * Returns a page of the stored alarms, in the order of their keys.
+   * Returns a page of the stored alarms of all state prefixes, in the order of their keys.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.Alarms
    */

@@ -414,7 +414,7 @@ class HedgerowService(Protocol):
 
     async def alarms(self, request: AlarmsRequest, ctx: RequestContext[AlarmsRequest, AlarmsResponse], /) -> AlarmsResponse:
         """
-        Returns a page of the stored alarms, in the order of their keys.
+        Returns a page of the stored alarms of all state prefixes, in the order of their keys.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -2389,7 +2389,7 @@ class HedgerowServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> AlarmsResponse:
         """
-        Returns a page of the stored alarms, in the order of their keys.
+        Returns a page of the stored alarms of all state prefixes, in the order of their keys.
         """
         return await self.execute_unary(
             request=request,
@@ -3402,7 +3402,7 @@ class HedgerowServiceSync(Protocol):
 
     def alarms(self, request: AlarmsRequest, ctx: RequestContext[AlarmsRequest, AlarmsResponse], /) -> AlarmsResponse:
         """
-        Returns a page of the stored alarms, in the order of their keys.
+        Returns a page of the stored alarms of all state prefixes, in the order of their keys.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -5375,7 +5375,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> AlarmsResponse:
         """
-        Returns a page of the stored alarms, in the order of their keys.
+        Returns a page of the stored alarms of all state prefixes, in the order of their keys.
         """
         return self.execute_unary(
             request=request,

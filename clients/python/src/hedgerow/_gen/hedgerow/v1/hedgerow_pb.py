@@ -4579,7 +4579,7 @@ class AlarmCountsResponse(Message[_AlarmCountsResponseFields]):
             repeated hedgerow.v1.PrefixAlarms prefixes = 1;
             ```
         partial:
-            Whether the leader still reads the alarms, so the counts may be too low.
+            Whether the counts are inexact: the leader still reads the alarms, or has too many to keep all in memory.
 
             ```proto
             bool partial = 2;
@@ -4623,7 +4623,7 @@ class PrefixAlarms(Message[_PrefixAlarmsFields]):
             uint32 pending = 2;
             ```
         late:
-            Number of alarms that have been due for over 10 seconds.
+            Number of alarms that have been due for over 10 seconds, and whose handlers do not run.
 
             ```proto
             uint32 late = 3;
@@ -4719,7 +4719,7 @@ class AlarmsResponse(Message[_AlarmsResponseFields]):
 
     Attributes:
         alarms:
-            The alarms. A page may be empty although more pages follow.
+            The alarms. A page may be short or empty although more pages follow.
 
             ```proto
             repeated hedgerow.v1.AlarmStatus alarms = 1;
@@ -7825,7 +7825,7 @@ class AlarmPhase(Enum):
             ALARM_PHASE_PENDING = 1
             ```
         LATE:
-            The alarm has been due for over 10 seconds.
+            The alarm has been due for over 10 seconds, and its handler does not run.
 
             ```proto
             ALARM_PHASE_LATE = 2

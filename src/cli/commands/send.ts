@@ -27,9 +27,11 @@ export default command({
     const sent = await operandBytes(context, message, MESSAGE_LIMIT_RANGE.max);
     const { key } = config;
     try {
-      const { data } = await withClient(context, config, (client) =>
-        key === "" ? client.send({ data: sent }) : client.sendToOwner({ key, data: sent }),
-      );
+      const { data } = await withClient(context, config, async (client) => {
+        const reply =
+          key === "" ? client.send({ data: sent }) : client.sendToOwner({ key, data: sent });
+        return await reply;
+      });
       if (config.json) printJson(context.stdout, jsonBytes("reply", data));
       else context.stdout.write(`${readable(data)}\n`);
       return 0;

@@ -181,8 +181,9 @@ export interface Cluster extends AsyncDisposable {
   /**
    * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages show
    * one snapshot, except that `noAppend` keys have their newest value, and purged keys are left out. Throws `expired`
-   * if versions of the snapshot may have been deleted, which with `keepVersions` or `keepAge` happens after 50 s.
-   * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
+   * if versions of the snapshot may have been deleted, which with `keepVersions` or `keepAge` happens after 50 s, and
+   * under a state prefix after a minute. Throws `not_supported` on a PostgreSQL table that still needs
+   * `hedgerow schema apply`.
    *
    * @example
    * let pageToken: string | null = "";
@@ -200,7 +201,8 @@ export interface Cluster extends AsyncDisposable {
    * `get(key, { limit: 1 })`, or "" if the key has none.
    *
    * Each `noAppend` put counts as a new version, but the watch may skip a value that was already replaced. Versions
-   * that another cluster or program wrote arrive within the sync interval, maximum 30 s.
+   * that another cluster or program wrote arrive within the sync interval, maximum 30 s. Under a state prefix a
+   * watch that is a minute late skips the trimmed versions, also `fromId`, and continues with those that are left.
    *
    * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
    * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is

@@ -180,7 +180,7 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
     counter hedgerow_log_erased_keys_total ${erasedKeys}
       Deleted keys whose last rows this node erased as the leader.
     counter hedgerow_log_deleted_versions_total ${deletedVersions}
-      Versions that this node deleted as the leader, after a purge or by keepVersions and keepAge.
+      Versions that this node deleted as the leader, after a purge, under a state prefix, or by keepVersions and keepAge.
     gauge hedgerow_log_backlog_seconds ${by("work", backlogSeconds)}
       How long the leader's oldest unfinished expiry, erasure or cleaning has been due; 0 on other nodes.
     gauge hedgerow_shards_held ${held} Shards whose keys this node owns.

@@ -9,7 +9,8 @@ const MEMBER_PROBLEMS = {
   silent:
     "a member has not confirmed the state prefixes: check that it reaches the leader and the store",
 } as const;
-const CLUSTER_PROBLEM = "another cluster uses the same log table: give each cluster its own tables";
+const CLUSTER_PROBLEM =
+  "another cluster uses the same log table: give each cluster its own tables, or delete a retired one's lock";
 
 /** Decides whether the history of states may be trimmed now, and warns while it may not. */
 export class TrimGate {

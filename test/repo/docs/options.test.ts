@@ -55,6 +55,7 @@ test("options have the names of their flags, except for those that reference/cli
     ["tlsCert", "tls.cert"],
     ["tlsKey", "tls.key"],
     ["tlsCa", "tls.ca"],
+    ["statePrefix", "statePrefixes"],
     ["route", "route.listen"],
     ["routeTo", "route.to"],
     ["routeKey", "route.key"],

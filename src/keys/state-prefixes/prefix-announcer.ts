@@ -1,11 +1,11 @@
 import { errorFields } from "../../errors.ts";
 import { LogService } from "../../gen/hedgerow/v1/log_pb.ts";
+import type { LeaderAccess } from "../../leader/call-leader.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type Address, type PeerRoute, serve } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { CallOptions, Timer } from "../../runtime/runtime.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
-import type { LogOptions } from "../options.ts";
 
 const { comparePrefixes } = LogService.method;
 
@@ -21,10 +21,10 @@ const ANNOUNCE_MS = 60_000;
  */
 const OLDER_MEMBER_GRACE_MS = MIN_KEEP_MS;
 
-export type PrefixAnnouncerOptions = Pick<
-  LogOptions,
-  "runtime" | "logger" | "peers" | "self" | "members" | "directory" | "shutdown"
->;
+export interface PrefixAnnouncerOptions extends LeaderAccess {
+  /** Addresses of all members. */
+  readonly members: () => readonly Address[];
+}
 
 /** This node's copy of the setting. */
 interface KnownSetting {

@@ -1,8 +1,7 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import type { LogStore } from "../../store/ports.ts";
-import type { LogOptions } from "../options.ts";
+import type { LogStore, SettingStore } from "../../store/ports.ts";
 import { ALARM_ROWS } from "../read/prefix-rules.ts";
 import {
   PrefixAnnouncer,
@@ -12,8 +11,14 @@ import {
 import { prefixesOverlap, statePrefixesProblem } from "./prefix-checks.ts";
 import { formatPrefixSetting, parsePrefixSetting, prefixSettingName } from "./prefix-setting.ts";
 
-type StatePrefixesOptions = PrefixAnnouncerOptions &
-  Pick<LogOptions, "store" | "settings" | "lockName" | "otherLocks">;
+interface StatePrefixesOptions extends PrefixAnnouncerOptions {
+  /** null: no log table is configured. */
+  readonly store: LogStore | null;
+  readonly settings: SettingStore;
+  readonly lockName: string;
+  /** Names of other clusters' locks that use the same tables. */
+  readonly otherLocks: () => Promise<readonly string[]>;
+}
 
 export interface AddPrefixOptions extends CallOptions {
   /** Confirms that the older versions of existing keys may be deleted. */

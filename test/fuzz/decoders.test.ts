@@ -99,6 +99,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "runtime/system.ts": SYSTEM,
   "runtime/text.ts": "files.test.ts",
   "sidecar/callback.ts": "callback-replies.test.ts",
+  "states/stored-alarm.ts": "rows-alarms.test.ts",
   "store/postgres/connection/address.ts": "flags.test.ts",
   "store/postgres/connection/parameters.ts": "flags.test.ts",
   "store/postgres/keys/prefix-reader.ts": "finds the last ASCII character of a prefix",

@@ -1,5 +1,6 @@
 import { expect } from "bun:test";
 import { type DescMessage, toBinary } from "@bufbuild/protobuf";
+import { file_hedgerow_v1_alarms } from "../../src/gen/hedgerow/v1/alarms_pb.ts";
 import { file_hedgerow_v1_broadcasts } from "../../src/gen/hedgerow/v1/broadcasts_pb.ts";
 import { file_hedgerow_v1_claims } from "../../src/gen/hedgerow/v1/claims_pb.ts";
 import { file_hedgerow_v1_gossip } from "../../src/gen/hedgerow/v1/gossip_pb.ts";
@@ -80,6 +81,7 @@ for (const [schema, plain] of [
 
 /** The requests and responses of all calls, between nodes and of clients. */
 const MESSAGES = [
+  file_hedgerow_v1_alarms,
   file_hedgerow_v1_broadcasts,
   file_hedgerow_v1_claims,
   file_hedgerow_v1_gossip,

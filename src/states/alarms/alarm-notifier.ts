@@ -165,8 +165,8 @@ export class AlarmNotifier {
     alarm.isInProgress = cause === "waiting";
     if (cause !== "backlog" && cause !== "waiting" && cause !== "not-due") return false;
     // The owner's clock may be corrected meanwhile, so a long wait for it is split into growing parts.
-    const longestMs = cause === "not-due" ? dueInMs : PAUSE_MS.longest;
-    const pauseMs = Math.min(PAUSE_MS.first * 2 ** alarm.pauses, longestMs > 1 ? longestMs : 1);
+    const longestMs = cause === "not-due" ? Math.max(1, dueInMs || 0) : PAUSE_MS.longest;
+    const pauseMs = Math.min(PAUSE_MS.first * 2 ** alarm.pauses, longestMs);
     if (alarm.stage === "due") this.pause(alarm, pauseMs);
     return true;
   }

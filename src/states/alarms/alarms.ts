@@ -4,9 +4,10 @@ import type {
   MessageInitShape,
   MessageShape,
 } from "@bufbuild/protobuf";
-import { errorFields, HedgerowError } from "../../errors.ts";
+import { errorFields, HedgerowError, usageError } from "../../errors.ts";
 import { AlarmService, NoticeOutcome } from "../../gen/hedgerow/v1/alarms_pb.ts";
 import type { Log } from "../../keys/log.ts";
+import { PAGE_SIZE } from "../../keys/read/page.ts";
 import { askLeader, type LeaderAccess, notLeaderError } from "../../leader/call-leader.ts";
 import { type Family, metrics } from "../../observe/families.ts";
 import type { Owners } from "../../owners/owners.ts";
@@ -66,6 +67,9 @@ export class Alarms {
       })),
       serve(countAlarms, async () => ({ counts: this.#asLeader().count() })),
       serve(findRunningAlarms, async ({ keys }) => {
+        if (keys.length > PAGE_SIZE.count) {
+          throw usageError(`findRunningAlarms: too many keys: send at most ${PAGE_SIZE.count}`);
+        }
         const leader = this.#asLeader();
         return { keys: keys.filter((key) => leader.isRunning(key)) };
       }),

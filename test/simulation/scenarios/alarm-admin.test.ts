@@ -1,4 +1,8 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { create, toJson } from "@bufbuild/protobuf";
+import { AlarmPhase, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { alarmRoutes } from "../../../src/http/api/alarms.ts";
+import type { PeerRoute } from "../../../src/rpc/port.ts";
 import type { AlarmQuery } from "../../../src/states/alarms/alarm-admin.ts";
 import { STATE_GRACE_MS, SWEEP_PAUSE_MS } from "../../../src/states/alarms/alarm-sweep.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -91,6 +95,22 @@ test.each([{ limit: 1_001 }, { prefix: "games/", after: "orders/1" }])(
   },
 );
 
+test("the call Alarms encodes any stored time and error, and refuses an unknown phase", () => {
+  const story = new AlarmStory(QUIET);
+  story.insert("games/1", { at: -2e14, error: `\ud800${"x".repeat(1_000)}` });
+  const method = HedgerowService.method.alarms;
+  const routes = alarmRoutes(story.leader.core, () => "");
+  const { handle } = routes.find((route) => route.method === method) as PeerRoute;
+  const call = (phase: AlarmPhase) =>
+    handle(create(method.input, { phases: [phase] }), { timeoutMs: 1_000 });
+  const response = create(method.output, story.value(call(AlarmPhase.LATE)) as object);
+  const error = `\ufffd${"x".repeat(499)}`;
+  expect(toJson(method.output, response)).toEqual({
+    alarms: [{ key: "games/1", phase: "ALARM_PHASE_LATE", time: "1970-01-01T00:00:00Z", error }],
+  });
+  expect(story.outcome(call(AlarmPhase.UNSPECIFIED)).error?.code).toBe("invalid_argument");
+});
+
 /** A story in which `race` runs once, between a node's read of the store and its use of the result. */
 function racingStory(read: "newest" | "lookUp") {
   const hook: { race: (() => void) | null } = { race: null };
@@ -159,6 +179,7 @@ test.each(["state", "alarm"])(
       else story.cluster.database.insertLogRow("games/1", "again", "{}", "elsewhere:1");
     };
     story.pass(2 * SWEEP_PAUSE_MS.usual);
-    expect([hook.race, storedKeys(story), story.warnings]).toEqual([null, ["games/1"], []]);
+    expect(hook.race).toBeNull();
+    expect([storedKeys(story), story.warnings]).toEqual([["games/1"], []]);
   },
 );

@@ -1,0 +1,18 @@
+import { expect } from "bun:test";
+import { parseAlarm } from "../../src/states/stored-alarm.ts";
+import { mutateJson, randomJson } from "./kit/json.ts";
+import { rounds, test } from "./kit/rounds.ts";
+
+test("any value of an alarm's key is an alarm with a time, or a failed one with an error", async () => {
+  const alarm = { at: 1_700_000_000_000, attempts: 2, unended: 1, error: "declined" };
+  const value = JSON.stringify(alarm);
+  expect(parseAlarm(value)).toEqual(alarm);
+  await rounds(2_000, (prng) => {
+    const parsed = parseAlarm(prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, value));
+    const { at, attempts = 1, unended = 1, error } = parsed;
+    if (at === undefined) expect(error).toBeString();
+    else expect(new Date(at).getTime()).not.toBeNaN();
+    expect([attempts, unended].every((count) => Number.isInteger(count) && count > 0)).toBe(true);
+    expect(parseAlarm(JSON.stringify(parsed))).toEqual({ ...parsed, ...(at === 0 && { at: 0 }) });
+  });
+});

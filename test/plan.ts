@@ -108,6 +108,7 @@ const SLOW_SIBLINGS = [
 ];
 const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
 const RESTORES = "test/repo/docs/restore.test.ts";
+const STATE_TRIAL = inFolder("interop", "state-trial", "state-controls");
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [
@@ -127,6 +128,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   MEASURED,
   FAIL_OVER_TIMES,
   ATTACH_TIMES,
+  STATE_TRIAL,
   SLOW_SIBLINGS,
   QUERY_PLANS,
   RESTORES,
@@ -212,6 +214,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     needs: CLIENT_NEEDS,
     isLong: true,
   },
+  states: { files: STATE_TRIAL, lanes: 2, needs: CLIENT_NEEDS, isLong: true },
   processes: {
     files: [
       ...SLOW_PROCESSES,

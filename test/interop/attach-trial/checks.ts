@@ -1,4 +1,5 @@
 // What `attach` promises, checked on the events of DRIVER.md. Each check returns its violations.
+import type { StepRun } from "../../kit/histories/step-history.ts";
 import { DEFECTS, NOTHING_DONE } from "../../process/faults/failure.ts";
 
 export const KEYS = Array.from({ length: 6 }, (_, i) => `counter-${i}`);
@@ -14,7 +15,9 @@ export type ServiceEvent =
       readonly at: number;
     }
   | { readonly event: "began" | "ended"; readonly key: string }
-  | { readonly event: "handled"; readonly id: string };
+  | { readonly event: "handled"; readonly id: string }
+  /** Only from the drivers of ../state-trial. */
+  | ({ readonly event: "step" } & StepRun);
 
 /** The events of one process. */
 export interface ServiceLog {

@@ -11,7 +11,11 @@ export interface Victim {
 }
 
 /** Acts on the victim or its pod, and ends its own effect. */
-export type AttachFault = (trial: AttachTrial, victim: Victim, prng: Prng) => Promise<void>;
+export type AttachFault = (
+  trial: Pick<AttachTrial, "addPod" | "addService">,
+  victim: Victim,
+  prng: Prng,
+) => Promise<void>;
 
 /** The shortest lease. */
 export const LEASE_MS = 2_000;

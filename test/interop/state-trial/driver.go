@@ -1,0 +1,127 @@
+// The driver of DRIVER.md for Go.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"hedgerow"
+)
+
+type fields map[string]any
+
+type game struct {
+	Writer string `json:"writer"`
+	Next   string `json:"next"`
+	WaitMs int    `json:"wait_ms"`
+}
+
+type order struct {
+	ID                          *string
+	Verb, Next                  string
+	DelayMs, WaitMs, NextWaitMs int
+}
+
+type command struct {
+	Call    int
+	Request struct{ Key, Data string }
+}
+
+var steps atomic.Int64
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func emit(event string, with fields) {
+	with["event"] = event
+	fmt.Printf("%s\n", must(json.Marshal(with)))
+}
+
+func obey(g *game, o order, step *hedgerow.Step) ([]byte, error) {
+	id := fmt.Sprintf("%s#%d", os.Args[1], steps.Add(1))
+	emit("step", fields{
+		"id": id, "key": step.Key, "message": o.ID, "saw": g.Writer, "verb": o.Verb, "delayMs": o.DelayMs, "at": time.Now().UnixMilli(),
+	})
+	time.Sleep(time.Duration(o.WaitMs) * time.Millisecond)
+	if o.Verb != "read" {
+		g.Writer = id
+	}
+	if o.Verb == "set" || o.Verb == "reject" || o.Verb == "throw" {
+		g.Next, g.WaitMs = o.Next, o.NextWaitMs
+		step.SetAlarm(time.Duration(o.DelayMs) * time.Millisecond)
+	}
+	switch o.Verb {
+	case "cancel":
+		step.CancelAlarm()
+	case "delete":
+		step.Delete()
+	case "reject":
+		return nil, hedgerow.Reject("not_now", id)
+	case "throw":
+		return nil, errors.New("as ordered")
+	}
+	return []byte(id), nil
+}
+
+func onMessage(_ context.Context, g *game, data []byte, step *hedgerow.Step) ([]byte, error) {
+	var o order
+	if err := json.Unmarshal(data, &o); err != nil {
+		return nil, err
+	}
+	return obey(g, o, step)
+}
+
+func onAlarm(_ context.Context, g *game, step *hedgerow.Step) error {
+	o := order{Verb: g.Next, DelayMs: 200, WaitMs: g.WaitMs, Next: "write"}
+	if o.Verb == "throw" && step.Attempt > 1 {
+		o.Verb = "write"
+	}
+	_, err := obey(g, o, step)
+	return err
+}
+
+func call(ctx context.Context, node *hedgerow.AttachedNode, c command) {
+	reply, err := node.SendToOwner(ctx, c.Request.Key, []byte(c.Request.Data))
+	result := fields{"reply": string(reply)}
+	var failure *hedgerow.Error
+	if errors.As(err, &failure) {
+		result, err = fields{"code": failure.Code, "message": failure.Message}, nil
+		if errors.Is(failure, hedgerow.ErrRejected) {
+			result["rejection"] = fields{"code": failure.Rejection.Code, "text": failure.Rejection.Text}
+		}
+	}
+	must(result, err)["call"] = c.Call
+	emit("returned", result)
+}
+
+func main() {
+	ctx := context.Background()
+	terminated, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+	defer stop()
+	games := hedgerow.KeyState[game]{Initial: game{Next: "write"}, OnMessage: onMessage, OnAlarm: onAlarm}
+	node := must(hedgerow.Attach(ctx, os.Args[2], hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"games/": games}}))
+	defer node.Close()
+	emit("attached", fields{"at": time.Now().UnixMilli()})
+	go func() {
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			var c command
+			if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
+				panic(err)
+			}
+			go call(ctx, node, c)
+		}
+	}()
+	<-terminated.Done()
+}

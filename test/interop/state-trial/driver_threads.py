@@ -1,0 +1,43 @@
+"""The driver of DRIVER.md for Python with threads."""
+
+import json
+import sys
+import threading
+import time
+from typing import Any
+
+from orders import Game, Order, begin, emit, end, fields_of, now, order_of_alarm
+
+import hedgerow
+
+
+def obey(game: Game, order: Order, step: hedgerow.Step) -> str:
+    step_id = begin(game, order, step)
+    time.sleep(order["waitMs"] / 1000)
+    return end(step_id, game, order, step)
+
+
+def call(node: hedgerow.AttachedCluster, command: dict[str, Any]) -> None:
+    try:
+        reply = node.send_to_owner(command["request"]["key"], command["request"]["data"])
+        emit("returned", call=command["call"], reply=reply.decode())
+    except hedgerow.HedgerowError as error:
+        emit("returned", call=command["call"], **fields_of(error))
+
+
+def read_commands(node: hedgerow.AttachedCluster) -> None:
+    # Python cannot exit while a thread reads `sys.stdin`.
+    with open(0, closefd=False) as lines:
+        for line in lines:
+            threading.Thread(target=call, args=(node, json.loads(line)), daemon=True).start()
+
+
+games = hedgerow.KeyState(
+    Game,
+    on_message=lambda game, data, step: obey(game, json.loads(data), step),
+    on_alarm=lambda game, step: obey(game, order_of_alarm(game, step), step),
+)
+with hedgerow.attach(sys.argv[2], key_states={"games/": games}) as node:
+    threading.Thread(target=read_commands, args=(node,), daemon=True).start()
+    emit("attached", at=now())
+    node.wait_closed()

@@ -126,7 +126,7 @@ class KeyChecker {
 
   /** A deletion names no writer. Of the steps that may have made it, returns the last of those that fit their results best. */
   #deleterAt(at: number): StepRun | undefined {
-    const fit = (run: StepRun): number => {
+    const rank = (run: StepRun): number => {
       const message = this.#messages.get(run.message);
       if (message === undefined) return 1;
       if (message.text === run.id) return 2;
@@ -134,7 +134,7 @@ class KeyChecker {
     };
     return [...this.#runs.values()]
       .filter((run) => run.verb === "delete" && run.saw === this.#newest.writer && run.at <= at)
-      .sort((a, b) => fit(a) - fit(b) || a.at - b.at)
+      .sort((a, b) => rank(a) - rank(b) || a.at - b.at)
       .at(-1);
   }
 

@@ -238,10 +238,7 @@ export class StateTrimmer {
   ): Promise<void> {
     const last = [...new Map(rows.map((row) => [row.key, row])).values()];
     last.sort((a, b) => b.timestamp - a.timestamp);
-    while (last.length > 0) {
-      await handle(last.splice(0, TRIM_KEYS));
-      await sleep(this.term.clock, 0, this.term.signal); // SQLite writes on the event loop
-    }
+    while (last.length > 0) await handle(last.splice(0, TRIM_KEYS));
   }
 
   async #save(): Promise<void> {

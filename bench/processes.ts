@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
@@ -77,7 +77,7 @@ export async function killProcess(child: Subprocess): Promise<void> {
 }
 
 /** Maximum resident memory of a process since its start, in MB. NaN on other systems than Linux. */
-export async function peakMemoryMb({ pid }: Subprocess): Promise<number> {
+export async function peakMemoryMb({ pid }: Pick<Subprocess, "pid">): Promise<number> {
   if (process.platform !== "linux") return Number.NaN;
   const status = await readFile(`/proc/${pid}/status`, "utf8");
   return (Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
@@ -89,6 +89,19 @@ export async function processorTimeUs({ pid }: Pick<Subprocess, "pid">): Promise
   const stat = await readFile(`/proc/${pid}/stat`, "utf8");
   const [userTicks, systemTicks] = stat.slice(stat.lastIndexOf(")")).split(" ").slice(12);
   return (Number(userTicks) + Number(systemTicks)) * TICK_US;
+}
+
+/** Like `processorTimeUs`, with the process's children, living or ended. */
+export async function treeProcessorTimeUs(pid: number): Promise<number> {
+  if (process.platform !== "linux") return Number.NaN;
+  let ticks = 0;
+  for (const name of (await readdir("/proc")).filter((each) => /^\d+$/.test(each))) {
+    const stat = await readFile(`/proc/${name}/stat`, "utf8").catch(() => ""); // the process has ended
+    const fields = stat.slice(stat.lastIndexOf(")")).split(" ").map(Number);
+    if (Number(name) !== pid && fields[2] !== pid) continue;
+    for (const count of fields.slice(12, 16)) ticks += count; // user and system, then those of ended children
+  }
+  return ticks * TICK_US;
 }
 
 /** Polls until the condition is true. */

@@ -55,6 +55,7 @@ const ON_POSTGRES: Benchmarks = {
   semaphore: () => import("./postgres/semaphore.ts"),
   owners: () => import("./postgres/owners.ts"),
   schedule: () => import("./postgres/schedule.ts"),
+  states: () => import("./postgres/states.ts"),
 };
 
 const STORES: Readonly<Record<string, Benchmarks>> = {

@@ -1,0 +1,84 @@
+"""The service of `bench states`: `states_python.py threads steps|recipe URL`. state-cluster.ts has its messages."""
+
+import base64
+import json
+import os
+import sys
+import threading
+import time
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+import hedgerow
+
+# A note takes 60 bytes of JSON. Notes are random, so PostgreSQL cannot compress them.
+NOTE_CHARACTERS = 57
+
+
+@dataclass
+class Game:
+    player: str = "x"
+    turns: int = 0
+    notes: list[str] = field(default_factory=list)
+
+
+def random_notes(count: int) -> list[str]:
+    return [base64.b64encode(os.urandom(NOTE_CHARACTERS)).decode()[:NOTE_CHARACTERS] for _ in range(count)]
+
+
+def serve_steps(url: str) -> None:
+    def play(game: Game, data: bytes, step: hedgerow.Step[threading.Event]) -> str:
+        verb, _, number = data.decode().partition(" ")
+        if verb == "where":
+            return url
+        if verb == "fill":
+            game.notes = random_notes(int(number))
+        if verb != "read":
+            game.turns += 1
+        if verb == "alarm":
+            step.set_alarm(float(number) / 1e3 - time.time())
+        return str(game.turns)
+
+    def ring(game: Game, step: hedgerow.Step[threading.Event]) -> None:
+        os.write(1, f"{step.key} {time.time() * 1e3}\n".encode())  # one write, so the threads' lines stay whole
+        game.turns += 1
+
+    games = hedgerow.KeyState(Game, on_message=play, on_alarm=ring)
+    with hedgerow.attach(url, key_states={"games/": games}) as node:
+        node.wait_closed()
+
+
+def serve_recipe(url: str) -> None:
+    """The recipe of docs/guide/owners.md, with the JSON of a `Game` in place of its counter."""
+    games: dict[str, tuple[str, dict[str, Any], str]] = {}
+
+    def play(data: bytes, owned: hedgerow.KeyMessage[threading.Event]) -> str:
+        verb, _, number = data.decode().partition(" ")
+        if verb == "where":
+            return url
+        token, game, version = games.pop(owned.key, ("", {}, ""))
+        if token != owned.token:
+            stored = owned.node.get(owned.key)
+            game, version = (json.loads(stored.value), stored.version) if stored else (asdict(Game()), "")
+        if verb == "fill":
+            game["notes"] = random_notes(int(number))
+        if verb != "read":
+            game["turns"] += 1
+            value = json.dumps(game, separators=(",", ":"))
+            version = owned.node.put(owned.key, value, fence=owned, if_version=version).version
+        games[owned.key] = (owned.token, game, version)
+        return str(game["turns"])
+
+    def forget(change: hedgerow.OwnedChange) -> None:
+        for key in list(games):
+            if key in change.lost:
+                games.pop(key, None)
+
+    with hedgerow.attach(url, on_key=play) as node:
+        node.observe_owned(forget)
+        node.wait_closed()
+
+
+if __name__ == "__main__":
+    _, handlers, node_url = sys.argv[1:]
+    {"steps": serve_steps, "recipe": serve_recipe}[handlers](node_url)

@@ -88,6 +88,7 @@ const LONG_LOADS = inFolder(
   "process/measured",
   "expiring-keys",
   "many-watches",
+  "sleeping-alarms",
   "steady-load",
   "transfer",
 );

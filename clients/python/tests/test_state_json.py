@@ -290,6 +290,25 @@ def test_a_step_that_only_reads_stores_nothing(kind: type, stored: str | None) -
     assert stored_after(kind, stored, read) == stored
 
 
+EMPTY_ROWS = [[0] * 2] * 2
+
+
+@dataclass
+class Grid:
+    rows: list[list[int]] = field(default_factory=lambda: EMPTY_ROWS)
+
+
+class GridModel(pydantic.BaseModel):
+    rows: list[list[int]] = pydantic.Field(default_factory=lambda: EMPTY_ROWS)
+
+
+@pytest.mark.parametrize("kind", [Grid, GridModel])
+@pytest.mark.parametrize("stored", [None, {"later": 1}])
+def test_a_step_changes_only_its_own_copy_of_a_default(kind: type[Any], stored: object) -> None:
+    assert tree_after(kind, stored, lambda grid: grid.rows[0].append(1))["rows"] == [[0, 0, 1], [0, 0]]
+    assert EMPTY_ROWS == [[0, 0], [0, 0]]
+
+
 def test_a_field_outside_the_constructor_is_restored() -> None:
     assert tree_after(Account, {"visits": 4}, setting("balance", 1))["visits"] == 4
 
@@ -358,6 +377,52 @@ def test_a_lost_field_has_one_warning(caplog: pytest.LogCaptureFixture) -> None:
     for index in "012":
         key.send(index)
     assert len(caplog.records) == 1
+
+
+class Wallet(pydantic.BaseModel):
+    visits: int = 0
+    balance: int = 0
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def read_old_name(cls, fields: dict[str, int]) -> dict[str, int]:
+        return fields | {"balance": fields["credit"]} if "credit" in fields else fields
+
+
+def test_an_unknown_field_that_would_undo_the_step_is_dropped(caplog: pytest.LogCaptureFixture) -> None:
+    assert tree_after(Wallet, {"credit": 10}, setting("visits", 1)) == {"visits": 1, "balance": 10, "credit": 10}
+    assert caplog.text == ""
+    assert tree_after(Wallet, {"credit": 10}, setting("balance", 3)) == {"visits": 0, "balance": 3}
+    assert "loses the field 'credit'" in caplog.text
+
+
+def test_a_deleted_entry_does_not_return_under_its_stored_spelling() -> None:
+    @dataclass
+    class Room:
+        guests: dict[str, int] = field(default_factory=dict)
+
+        def __post_init__(self) -> None:
+            self.guests = {name.lower(): seat for name, seat in self.guests.items()}
+
+    assert tree_after(Room, {"guests": {"Ann": 1}}, lambda room: room.guests.pop("ann")) == {"guests": {}}
+
+
+def test_a_type_that_differs_at_each_load_keeps_unknown_fields() -> None:
+    @dataclass
+    class Stamped:
+        count: int = 0
+        stamp: str = ""
+
+        def __post_init__(self) -> None:
+            self.stamp = uuid4().hex
+
+    assert tree_after(Stamped, {"later": 1}, setting("count", 1))["later"] == 1
+
+
+def test_a_large_integer_in_a_float_of_a_model_is_kept_until_a_step_changes_it() -> None:
+    stored = {"lines": [{"unitPrice": 2**53 + 1}]}
+    assert tree_after(Order, stored, setting("count", 1))["lines"] == stored["lines"]
+    assert tree_after(Line, stored["lines"][0], setting("unit_price", 0.5)) == {"unitPrice": 0.5}
 
 
 def test_a_model_keeps_unknown_fields_and_uses_its_aliases() -> None:

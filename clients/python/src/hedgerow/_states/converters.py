@@ -11,7 +11,7 @@ from typing import Any, Self
 
 SCALARS = frozenset({NoneType, bool, int, float, str})
 
-_EXACT_INTEGERS = 2**53
+EXACT_INTEGERS = 2**53
 """A float has each integer below this number exactly."""
 _TEXT = frozenset({str})
 _MIN_FLAT_ITEMS = 8
@@ -36,6 +36,8 @@ class Decoding:
 
     is_exact = True
     """Whether encoding the state would give the same tree, with the same order. That saves one encoding."""
+    may_have_defaults = False
+    """Whether a field may have got its default. A default may be one object for all keys, such as a module's list."""
 
 
 class Converter(ABC):
@@ -86,8 +88,8 @@ class ScalarConverter(Converter):
         if isinstance(value, kind) and (kind is bool or not isinstance(value, bool)):
             return value
         if kind is float and type(value) is int:
-            return float(value) if abs(value) < _EXACT_INTEGERS else value
-        if kind is int and type(value) is float and value.is_integer() and abs(value) < _EXACT_INTEGERS:
+            return float(value) if abs(value) < EXACT_INTEGERS else value
+        if kind is int and type(value) is float and value.is_integer() and abs(value) < EXACT_INTEGERS:
             return int(value)
         raise self.misfit_error(value)
 

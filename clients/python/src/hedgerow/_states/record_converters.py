@@ -36,6 +36,7 @@ class DataclassConverter(Converter):
         else:
             decoding.is_exact = False
             values = self._known_fields(tree)
+            decoding.may_have_defaults |= len(values) < len(self._names)
         fields = self.fields
         try:
             for name, value in values.items():
@@ -134,7 +135,7 @@ class ModelConverter(Converter):
         text = dump_tree(tree)
         model = self._validate(text)
         if self._dump(model) != text:
-            decoding.is_exact = False
+            decoding.is_exact, decoding.may_have_defaults = False, True
         return model
 
     def encode(self, value: Any) -> Any:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, NoReturn, get_origin
 from .annotations import converter_of
 from .converters import Decoding, MisfitError
 from .record_converters import DataclassConverter, dump_tree, is_model
-from .unknown_fields import Path, with_unknown_fields
+from .unknown_fields import Path, unknown_fields, with_unknown_fields
 
 _MAX_STATE_BYTES = 64 * 1024
 """A state travels with each message."""
@@ -46,7 +46,7 @@ class StateJson:
             problem = f"the field {self._converter.required[0]!r} of {kind.__name__} has no default"
             raise TypeError(f"{problem}: give it one, for the keys without a state")
         try:
-            _text_of(self._encode(self._converter.decode({}, Decoding())))
+            _text_of(self._reloaded({}))
         except MisfitError as misfit:
             problem = f"the initial state of {kind.__name__} is invalid, since {_describe(misfit)}"
             raise TypeError(f"{problem}: give each field a default of its type") from None
@@ -56,6 +56,8 @@ class StateJson:
         try:
             stored, decoding = {} if text is None else _parse_object(text), Decoding()
             value = self._converter.decode(stored, decoding)
+            if decoding.may_have_defaults:
+                value = self._converter.decode(self._encode(value), Decoding())
             return LoadedState(value, text, stored, stored if decoding.is_exact else self._encode(value))
         except (MisfitError, RecursionError) as error:
             problem = f"the stored state of {key!r} cannot be read, since {_describe(error)}"
@@ -78,10 +80,27 @@ class StateJson:
             if text == stored_text or (after == before and text == _text_of(before)):
                 return None
             if before is not stored and (merged := with_unknown_fields(stored, before, after, on_lost)) != after:
-                after, text = merged, _text_of(merged)
+                if self._loads_as(merged, after):
+                    after, text = merged, _text_of(merged)
+                else:
+                    for field in unknown_fields(stored, before):
+                        on_lost(field)
         except (MisfitError, RecursionError) as error:
             raise _new_state_error(key, error) from None
         return _checked_size(key, after, text)
+
+    def _loads_as(self, merged: dict[str, Any], after: dict[str, Any]) -> bool:
+        """False if a kept field would undo the step's change, as when a validator reads a field's old name."""
+        expected = self._reloaded(after)
+        try:
+            # The second test passes a type whose constructor gives each state a new value, such as the time.
+            return self._reloaded(merged) == expected or self._reloaded(after) != expected
+        except MisfitError:
+            return False
+
+    def _reloaded(self, tree: dict[str, Any]) -> dict[str, Any]:
+        """The encoding of the state that a step gets from this stored tree."""
+        return self._encode(self._converter.decode(tree, Decoding()))
 
     def _encode(self, value: object) -> dict[str, Any]:
         tree = self._converter.encode(value)

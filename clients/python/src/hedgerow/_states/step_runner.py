@@ -13,6 +13,9 @@ from .state_json import LoadedState, name_of
 from .step import Step
 from .unknown_fields import Path
 
+_MAX_LOST_FIELDS = 100
+"""Maximum lost fields of one prefix that get a warning. Stored names may be data, so they have no other limit."""
+
 
 class StepRequest(NamedTuple):
     key: str
@@ -85,8 +88,8 @@ class StepRunner:
         return StepResult(reply, pb.StepChange(state=state, alarm_in_ms=step._request * 1000))
 
     def _warn_of_loss(self, key: str, field: Path) -> None:
-        if field[-1] not in self._lost_fields:
+        if field[-1] not in self._lost_fields and len(self._lost_fields) < _MAX_LOST_FIELDS:
             self._lost_fields.add(field[-1])
-            problem = "since its type lacks the field, and a step has changed that item of the list"
-            fix = "add the field to the type"
+            problem = "which its type lacks"
+            fix = "add the field to the type if it is still in use"
             logger.warning("the state of %r loses the field %s, %s: %s", key, name_of(field), problem, fix)

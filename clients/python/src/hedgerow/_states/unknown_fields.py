@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
 from typing import Any
 
-from .converters import SCALARS
+from .converters import EXACT_INTEGERS, SCALARS
 
 Path = tuple[object, ...]
 
@@ -17,6 +17,8 @@ def with_unknown_fields(stored: Any, before: Any, after: Any, on_lost: Callable[
     `before` and `after` are the encodings of the state around the handler's call. An item of a list has no identity, so
     it keeps its fields only if it is unchanged. It may have moved.
     """
+    if type(stored) is int and type(after) is float and before == after and abs(stored) > EXACT_INTEGERS:
+        return stored  # pydantic rounds a large integer for a field of the type float
     if stored == before or not type(stored) is type(before) is type(after):
         return after
     if type(after) is list:
@@ -38,7 +40,7 @@ def _merge_lists(
     stored, origins = _in_order_of(before, stored), _origins_of(before, after)
     if len(origins) < len(after):  # otherwise the step has only removed items
         for old in set(range(len(before))).difference(origins.values()):
-            for field in _unknown_fields(stored[old], before[old], (*path, old)):
+            for field in unknown_fields(stored[old], before[old], (*path, old)):
                 on_lost(field)
     merged = after.copy()
     for new, old in origins.items():
@@ -85,10 +87,11 @@ def _origins_of(before: list[Any], after: list[Any]) -> dict[int, int]:
     return origins
 
 
-def _unknown_fields(stored: Any, known: Any, path: Path) -> Iterator[Path]:
+def unknown_fields(stored: Any, known: Any, path: Path = ()) -> Iterator[Path]:
+    """The paths that the tree `stored` has, and the tree `known` lacks."""
     if type(stored) is list and type(known) is list:
         for index, (item, known_item) in enumerate(zip(stored, known, strict=False)):
-            yield from _unknown_fields(item, known_item, (*path, index))
+            yield from unknown_fields(item, known_item, (*path, index))
     elif type(stored) is dict and type(known) is dict:
         for name, value in stored.items():
-            yield from _unknown_fields(value, known[name], (*path, name)) if name in known else [(*path, name)]
+            yield from unknown_fields(value, known[name], (*path, name)) if name in known else [(*path, name)]

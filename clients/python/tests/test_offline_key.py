@@ -73,6 +73,26 @@ def test_a_rejection_changes_nothing_and_raises_the_error_of_a_sender() -> None:
     assert [key.state, key.alarm_in] == [Tally(5), None]
 
 
+def test_a_subclass_of_rejected_needs_a_code_but_may_have_its_own_text() -> None:
+    class Full(hedgerow.Rejected):
+        def __init__(self, has_code: bool) -> None:
+            if has_code:
+                super().__init__("full", "try later")
+
+        def __str__(self) -> str:
+            return "the room is full"
+
+    def refuse(_: Tally, data: bytes, __: hedgerow.Step) -> None:
+        raise Full(has_code=bool(data))
+
+    key = OfflineKey(hedgerow.KeyState(Tally, on_message=refuse))
+    with pytest.raises(hedgerow.RejectedError) as caught:
+        key.send("with a code")
+    assert caught.value.rejection == hedgerow.Rejection("full", "try later")
+    with pytest.raises(hedgerow.HandlerFailedError, match="Full: the room is full"):
+        key.send("")
+
+
 def test_a_failed_alarm_stays_for_its_next_attempt() -> None:
     key = OfflineKey(TALLIES)
     key.send("")
@@ -127,7 +147,7 @@ def test_a_step_knows_the_pending_alarm_and_refuses_calls_after_its_end() -> Non
 @pytest.mark.parametrize("delay", [math.nan, math.inf, -math.inf, True, "20", datetime.now(UTC)], ids=type)
 def test_an_invalid_delay_fails_the_step(delay: Any) -> None:
     tallies = hedgerow.KeyState(Tally, on_message=lambda _, __, step: step.set_alarm(delay), on_alarm=expire)
-    with pytest.raises(hedgerow.HandlerFailedError, match=r"delay is .*: pass"):
+    with pytest.raises(hedgerow.HandlerFailedError, match=r"delay is .*: (pass|give)"):
         OfflineKey(tallies).send("")
 
 

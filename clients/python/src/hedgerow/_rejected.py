@@ -44,3 +44,8 @@ class Rejected(Exception):  # noqa: N818
 
     def __str__(self) -> str:
         return str(self._rejection)
+
+
+def rejection_of(error: BaseException) -> Rejection | None:
+    """None for other errors, and for a subclass of `Rejected` that has skipped its constructor, and so has no code."""
+    return getattr(error, "_rejection", None) if isinstance(error, Rejected) else None

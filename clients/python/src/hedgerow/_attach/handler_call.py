@@ -14,7 +14,7 @@ from .._errors import HedgerowError, message_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._log import logger
-from .._rejected import Rejected
+from .._rejected import rejection_of
 from .._signal import Signal
 from .._states.step_runner import StepResult
 from .._timers import Timer
@@ -138,8 +138,9 @@ class HandlerCall:
             return f"{self._name} was not called, since {error}" if isinstance(error, NoThreadError) else None
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
-        if isinstance(error, Rejected) and self.delivery.kind != pb.DeliveryKind.BROADCAST and not self._is_alarm:
-            return error._rejection
+        rejection = rejection_of(error)
+        if rejection and self.delivery.kind != pb.DeliveryKind.BROADCAST and not self._is_alarm:
+            return rejection
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):
             return f"{self._name} was canceled: {reason.message}"

@@ -13,7 +13,7 @@ from typing import Any, Generic, cast, overload
 from .._arguments import bytes_of, check_text
 from .._errors import HedgerowError, message_of
 from .._handler_reply import bytes_of_reply
-from .._rejected import Rejected
+from .._rejected import rejection_of
 from .._types import Event
 from .key_state import KeyState, State
 from .step_runner import StepRequest, StepResult, StepRunner
@@ -124,8 +124,8 @@ class OfflineKey(Generic[State, Event]):
         try:
             yield StepRequest(self._key, self._stored, data, attempt, alarm_time, lost, self._get_node)
         except Exception as error:
-            if isinstance(error, Rejected) and data is not None:
-                raise HedgerowError("rejected", str(error)) from error
+            if (rejection := rejection_of(error)) and data is not None:
+                raise HedgerowError("rejected", str(rejection)) from error
             raise HedgerowError("handler_failed", message_of(error)) from error
         finally:
             self._turn.release()

@@ -41,7 +41,7 @@ type AnyKeyState interface {
 //   - Names must match exactly, unlike in encoding/json. So a new tag that changes a name's case starts a new field.
 //   - In a value of the type any, a number is a float64. An integer from 2^53 on is a json.Number, and stays exact.
 //   - A step fails if the stored state does not fit T, or if the new state would not come back as it is: with NaN, a
-//     string that is not UTF-8, a value in an unexported field, or a struct or []byte as any.
+//     string that is not UTF-8, a value in an unexported field or beside an embedded time.Time, or a struct or []byte as any.
 //   - A field with the tag `json:"-"` is not stored, and is zero when a step begins.
 type KeyState[T any] struct {
 	// The state of a key that has none. A struct also gives its values to the top-level fields that a stored state lacks.

@@ -49,6 +49,7 @@ func (s *resultSender) take() (results []*pb.DeliveryResult) {
 	bytes := 0
 	for _, result := range s.queued {
 		bytes += len(result.GetReply()) + len(result.GetFailure()) + len(result.Change.GetState())
+		bytes += len(result.Rejection.GetCode()) + len(result.Rejection.GetText())
 		if len(results) == maxResults || (len(results) > 0 && bytes > maxResultBytes) {
 			break
 		}

@@ -261,6 +261,63 @@ func TestStateThatWouldNotComeBackFailsAndNamesItsField(t *testing.T) {
 	}
 }
 
+// byPointer converts itself, but only where encoding/json can take its address.
+type byPointer struct{ count int }
+
+func (b *byPointer) MarshalJSON() ([]byte, error) {
+	return json.Marshal(map[string]int{"count": b.count})
+}
+
+func (b *byPointer) UnmarshalJSON(text []byte) error {
+	var fields struct{ Count int }
+	err := json.Unmarshal(text, &fields)
+	b.count = fields.Count
+	return err
+}
+
+// onlyDecodes leaves its encoding to encoding/json.
+type onlyDecodes struct{ Public, private int }
+
+func (o *onlyDecodes) UnmarshalJSON(text []byte) error {
+	type plain onlyDecodes
+	return json.Unmarshal(text, (*plain)(o))
+}
+
+// stamped has the conversion of its time, which omits Cell.
+type stamped struct {
+	time.Time
+	Cell int
+}
+
+// labeled replaces the conversion of its time.
+type labeled struct {
+	time.Time
+	Label string
+}
+
+func (l labeled) MarshalJSON() ([]byte, error) { return json.Marshal(l.Label) }
+
+func (l *labeled) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &l.Label) }
+
+// afterSetting is afterStep for a state with this value in its only field.
+func afterSetting[T any](value T) string {
+	type state struct{ A *T }
+	return afterStep(state{}, "", func(s *state) { s.A = &value })
+}
+
+func TestValueThatAConversionWouldSkipFailsTheStep(t *testing.T) {
+	const dropped = "not stored: has a value that JSON would drop in the field "
+	expectStart(t, afterSetting([]stamped{{Cell: 4}}), dropped+`"A.0.Cell": give the embedded Time a name`)
+	expectStart(t, afterSetting(onlyDecodes{private: 1}), dropped+`"A.private"`)
+	expectStart(t, afterSetting(map[string]byPointer{"a": {1}}), `not stored: has a hedgerow_test.byPointer, whose encoding needs a pointer, in the field "A.a"`)
+
+	expect(t, afterSetting(stamped{}), `{"A":"0001-01-01T00:00:00Z"}`)
+	expect(t, afterSetting(labeled{Label: "a"}), `{"A":"a"}`)
+	expect(t, afterSetting(onlyDecodes{Public: 1}), `{"A":{"Public":1}}`)
+	expect(t, afterSetting([]byPointer{{1}}), `{"A":[{"count":1}]}`)
+	expect(t, afterSetting(map[string]*byPointer{"a": {1}}), `{"A":{"a":{"count":1}}}`)
+}
+
 func TestTypesOfTheStandardLibraryAreStored(t *testing.T) {
 	type state struct {
 		Bytes []byte

@@ -16,7 +16,8 @@ const (
 	// Maximum depth of a value. It ends the search in a value that contains itself.
 	maxDepth = 1000
 
-	ignoreFix = "tag the field `json:\"-\"` if it need not be stored"
+	droppedValue = "a value that JSON would drop"
+	ignoreFix    = "tag the field `json:\"-\"` if it need not be stored"
 )
 
 // misfit is a value or type that JSON would not restore. Its text continues a sentence about the state.
@@ -64,7 +65,10 @@ func (s search) find(v reflect.Value) *misfit {
 	if s.isInAny && losesTypeInAny(v.Type()) {
 		return &misfit{what: fmt.Sprintf("a %v as any, which JSON would restore as another type,", v.Type()), fix: "declare its type"}
 	}
-	if convertsItself(v.Type()) || isBytes(v.Type()) {
+	if hasEncoder(reflect.PointerTo(v.Type())) {
+		return findInEncoder(v)
+	}
+	if isBytes(v.Type()) {
 		return nil
 	}
 	switch v.Kind() {
@@ -99,7 +103,7 @@ func (s search) find(v reflect.Value) *misfit {
 
 func (s search) findInMap(v reflect.Value) *misfit {
 	for key, element := range v.Seq2() {
-		if found := s.find(key); found != nil {
+		if found := s.find(key); found != nil && !convertsItself(key.Type()) {
 			return found
 		}
 		if found := s.find(element); found != nil {
@@ -113,7 +117,7 @@ func (s search) findInStruct(v reflect.Value) *misfit {
 	fields := fieldsOf(v.Type())
 	for _, f := range fields.unstored {
 		if value := f.in(v); value.IsValid() && !value.IsZero() {
-			return &misfit{path: f.name, what: "a value that JSON would drop", fix: "export the field under a name of its own, or " + ignoreFix}
+			return &misfit{path: f.name, what: droppedValue, fix: "export the field under a name of its own, or " + ignoreFix}
 		}
 	}
 	for _, f := range fields.stored {
@@ -122,6 +126,43 @@ func (s search) findInStruct(v reflect.Value) *misfit {
 		}
 	}
 	return nil
+}
+
+// findInEncoder checks a value that encodes itself. encoding/json skips the method of a pointer for the value of a map,
+// and an embedded field's method skips the struct's other fields.
+func findInEncoder(v reflect.Value) *misfit {
+	if !v.CanAddr() && !hasEncoder(v.Type()) {
+		return &misfit{what: fmt.Sprintf("a %v, whose encoding needs a pointer,", v.Type()), fix: "make the map's values pointers"}
+	}
+	embedded, found := embeddedEncoder(v.Type())
+	if !found || !haveSameEncoding(v, v.FieldByIndex(embedded.Index)) {
+		return nil
+	}
+	for i := range v.NumField() {
+		if f := v.Type().Field(i); f.Name != embedded.Name && f.Tag.Get("json") != "-" && !v.Field(i).IsZero() {
+			return &misfit{path: f.Name, what: droppedValue, fix: fmt.Sprintf("give the embedded %s a name, or %s", embedded.Name, ignoreFix)}
+		}
+	}
+	return nil
+}
+
+// haveSameEncoding is false if reflection may not read a value, or if a value has no encoding.
+func haveSameEncoding(values ...reflect.Value) bool {
+	texts := map[string]bool{}
+	for _, v := range values {
+		if v.CanAddr() {
+			v = v.Addr()
+		}
+		if !v.CanInterface() {
+			return false
+		}
+		text, err := encode(v.Interface())
+		if err != nil {
+			return false
+		}
+		texts[text] = true
+	}
+	return len(texts) == 1
 }
 
 func losesTypeInAny(t reflect.Type) bool {

@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-var conversions = []reflect.Type{
-	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[json.Unmarshaler](),
-	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
-}
+var (
+	encoders    = []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()}
+	decoders    = []reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
+	conversions = slices.Concat(encoders, decoders)
+)
 
 // convertsItself reports whether a type has methods that encoding/json calls, so its fields say nothing about its JSON.
 func convertsItself(t reflect.Type) bool {
@@ -20,11 +21,28 @@ func convertsItself(t reflect.Type) bool {
 	return pointer.NumMethod() > 0 && slices.ContainsFunc(conversions, pointer.Implements)
 }
 
+// hasEncoder reports whether a type has a method that encodes it. The methods of its pointer do not count.
+func hasEncoder(t reflect.Type) bool {
+	return t.NumMethod() > 0 && slices.ContainsFunc(encoders, t.Implements)
+}
+
+// embeddedEncoder returns the embedded field from which a struct may have got its encoder, such as a time.Time.
+func embeddedEncoder(t reflect.Type) (_ reflect.StructField, found bool) {
+	if t.Kind() == reflect.Struct {
+		for i := range t.NumField() {
+			if f := t.Field(i); f.Anonymous && (hasEncoder(f.Type) || hasEncoder(reflect.PointerTo(f.Type))) {
+				return f, true
+			}
+		}
+	}
+	return reflect.StructField{}, false
+}
+
 // traits says which checks the values of a state's type need. Most types need none.
 type traits struct {
 	// Some field has the type any.
 	hasAny bool
-	// Some struct has a field that JSON does not store.
+	// Some struct may have a field that JSON does not store.
 	hasUnstored bool
 	// Some value may have an encoding that does not decode.
 	mayNotDecode bool
@@ -37,7 +55,8 @@ func (r *traits) inspect(t reflect.Type, seen map[reflect.Type]bool) *misfit {
 	}
 	seen[t] = true
 	if convertsItself(t) {
-		r.mayNotDecode = true
+		_, embeds := embeddedEncoder(t)
+		r.mayNotDecode, r.hasUnstored = true, r.hasUnstored || embeds || !hasEncoder(t)
 		return nil
 	}
 	switch t.Kind() {

@@ -32,9 +32,18 @@ interface Service {
   readonly port: number;
 }
 
-async function startService(folder: string, nodeUrl: string): Promise<Service> {
+/** Copies the example with turns of an hour, so no alarm moves for a stalled browser. Returns the program's path. */
+async function copyWithLongTurns(folder: string): Promise<string> {
+  const source = await Bun.file(GAME).text();
+  await Bun.write(join(folder, "page.html"), Bun.file(join(GAME, "../page.html")));
+  const copy = join(folder, "game.py");
+  await Bun.write(copy, source.replace(/^TURN_SECONDS = \d+/m, "TURN_SECONDS = 3600"));
+  return copy;
+}
+
+async function startService(folder: string, nodeUrl: string, program = GAME): Promise<Service> {
   const [port, python] = [freePort(), await installPythonClient()];
-  const process = startProcess([GAME, nodeUrl, `${port}`], folder, {}, [python]);
+  const process = startProcess([program, nodeUrl, `${port}`], folder, {}, [python]);
   await until("the service listens", () => process.stdout.includes("open http"), WAIT_MS);
   return { process, port };
 }
@@ -129,7 +138,11 @@ testInBrowser(
     const port = freePortRange(6);
     const ports = ["--http-port", `${port}`, "--peer-port", `${port + 3}`];
     startProcess(["dev", ...flags.split(" "), ...ports, "--lease", "60s"], folder);
-    const service = await startService(folder, `http://127.0.0.1:${port}`);
+    const service = await startService(
+      folder,
+      `http://127.0.0.1:${port}`,
+      await copyWithLongTurns(folder),
+    );
     const [x, o] = [await openSide(service.port, "X"), await openSide(service.port, "O")];
     const both = [x, o];
 

@@ -94,8 +94,11 @@ export class ProgramTest {
   }
 
   /** Starts an attaching program for Node as a node of its own on Bun, with the changes that the guide lists. */
-  async startAsLibrary(options: HedgerowOptions = {}): Promise<Process> {
-    const source = this.block.source
+  async startAsLibrary(
+    options: HedgerowOptions = {},
+    edit: StartOptions["edit"] = (source) => source,
+  ): Promise<Process> {
+    const source = edit(this.block.source)
       .replace(/\{ attach(.*) \} from "hedgerow-client"/, '{ Hedgerow$1 } from "hedgerow"')
       .replace(/attach\(".*?", \{/, `Hedgerow.start({ ...${JSON.stringify(options)},`)
       .replace(/^.*(onGap|closeOnSignal).*\n/gm, "");

@@ -9,8 +9,8 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Maximum delay of an alarm: 100 years of 365 days. It keeps each time within the range of a timestamp.
-const maxAlarmDelay = 100 * 365 * 24 * 60 * time.Minute
+// Maximum delay of an alarm: 50 years of 365 days. A time since 1970 that is given as a delay exceeds it.
+const maxAlarmDelay = 50 * 365 * 24 * 60 * time.Minute
 
 // Step is one call of a handler of a [KeyState]. Its methods take effect with the step's commit, and the last call counts
 // for the alarm. Any goroutine may call them until the handler returns. A later call has no effect, and is logged.
@@ -48,7 +48,7 @@ const (
 
 // SetAlarm calls OnAlarm after the delay, in place of a pending alarm. A negative delay is 0.
 //
-// The step fails if the KeyState has no OnAlarm, after [Step.Delete], and if the delay exceeds 100 years.
+// The step fails if the KeyState has no OnAlarm, after [Step.Delete], and if the delay exceeds 50 years.
 func (s *Step) SetAlarm(delay time.Duration) {
 	s.record("SetAlarm", func() {
 		switch {
@@ -57,7 +57,7 @@ func (s *Step) SetAlarm(delay time.Duration) {
 		case s.action == deletesKey:
 			s.misuse = cmp.Or(s.misuse, usageError("SetAlarm: the step has deleted the key: drop one of the two calls"))
 		case delay > maxAlarmDelay:
-			s.misuse = cmp.Or(s.misuse, usageError("SetAlarm: the delay is too long: give at most 100 years"))
+			s.misuse = cmp.Or(s.misuse, usageError("SetAlarm: the delay exceeds 50 years: give a delay, not a time"))
 		default:
 			s.action, s.delay = setsAlarm, max(0, delay)
 		}

@@ -13,8 +13,8 @@ import { addNode } from "./handler-node.ts";
 import { replyBytesOf } from "./reply-bytes.ts";
 import { StateJson } from "./state-json.ts";
 
-/** Maximum delay of an alarm: 100 years of 365 days. It keeps each time within the range of a timestamp. */
-export const MAX_ALARM_DELAY_MS = 100 * 365 * 86_400_000;
+/** Maximum delay of an alarm: 50 years of 365 days. A time since 1970 that is given as a delay exceeds it. */
+export const MAX_ALARM_DELAY_MS = 50 * 365 * 86_400_000;
 /** Maximum of `alarmTimeoutMs`: the longest delay of a timer. */
 export const MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 
@@ -173,7 +173,7 @@ class StepCalls {
     if (this.change.delete)
       throw usageError("setAlarm: the step has deleted the key: drop one of the two calls");
     if (!Number.isFinite(delayMs) || delayMs > MAX_ALARM_DELAY_MS) {
-      const fix = "give a finite number of milliseconds from now, at most 100 years";
+      const fix = "give a delay, not a time, in milliseconds and of at most 50 years";
       throw usageError(`setAlarm: the delay is invalid: ${fix}`);
     }
     this.change = { alarmInMs: Math.max(0, delayMs) };

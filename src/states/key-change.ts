@@ -46,7 +46,7 @@ function problemOf(outcome: Omit<StepOutcome, "reply">, stored: StoredKey): stri
   if (alarmInMs !== undefined) {
     if (cancelAlarm) return "sets the alarm and cancels it: give one of the two";
     if (!Number.isFinite(alarmInMs) || alarmInMs > MAX_ALARM_DELAY_MS)
-      return "sets an alarm with an invalid delay: give a finite one of at most 100 years";
+      return "sets an alarm with an invalid delay: give a delay, not a time, of at most 50 years";
     if (state === undefined && stored.state.value === null)
       return "sets the alarm of a key without a state: give a state too";
   }

@@ -147,10 +147,10 @@ const ALARMS: readonly Case[] = [
     [message("alarm:20000 cancel"), changes({ cancelAlarm: true })],
   ),
   played(
-    "an alarm's delay is at least 0, and at most 100 years",
+    "an alarm's delay is at least 0, and at most 50 years",
     [message("alarm:-5", {}), changes({ alarmInMs: 0 })],
-    [message(`alarm:${100 * YEAR_MS}`, {}), changes({ alarmInMs: 100 * YEAR_MS })],
-    [message(`alarm:${101 * YEAR_MS}`, {}), failure("100 years")],
+    [message(`alarm:${50 * YEAR_MS}`, {}), changes({ alarmInMs: 50 * YEAR_MS })],
+    [message(`alarm:${51 * YEAR_MS}`, {}), failure("50 years", "a delay, not a time")],
   ),
   played(
     "the last call counts for the alarm",
@@ -304,6 +304,14 @@ const ATTACHING: readonly Case[] = [
       { call: "attach", keyStates: ["games/"] },
       { request: "Attach", respond: NO_PREFIX },
       { fails: "not_found", saying: NO_PREFIX.saying, afterMs: 0 },
+    ],
+  },
+  {
+    name: "at a node without shards, attach fails with the node's fix",
+    steps: [
+      { call: "attach", keyStates: ["games/"] },
+      { request: "Attach", respond: { error: "not_supported", saying: "start it with --shards" } },
+      { fails: "not_supported", saying: "--shards", afterMs: 0 },
     ],
   },
   {

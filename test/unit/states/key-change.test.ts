@@ -6,7 +6,7 @@ import { keyChangeOf } from "../../../src/states/key-change.ts";
 type Outcome = Omit<StepOutcome, "reply">;
 
 const NOW = 1_000.25;
-const CENTURY_MS = 100 * 365 * 86_400_000;
+const LONGEST_MS = 50 * 365 * 86_400_000;
 const row = <Value>(value: Value) => ({ value, version: "", timestamp: 0 });
 const ABSENT: StoredKey = { state: row(null), alarm: row(null), token: "1", checkedAt: 0 };
 const PRESENT: StoredKey = {
@@ -22,7 +22,7 @@ test.each<[string, StoredKey, Outcome, KeyChange | null]>([
   ["a deletion", PRESENT, { delete: true }, { state: null, alarm: null }],
   ["a canceled alarm", PRESENT, { cancelAlarm: true }, { alarm: null }],
   ["a negative delay", PRESENT, { alarmInMs: -5 }, { alarm: { at: 1_001 } }],
-  ["the longest delay", PRESENT, { alarmInMs: CENTURY_MS }, { alarm: { at: CENTURY_MS + 1_001 } }],
+  ["the longest delay", PRESENT, { alarmInMs: LONGEST_MS }, { alarm: { at: LONGEST_MS + 1_001 } }],
   ["the largest state", ABSENT, { state: stateOf(65_536) }, { state: stateOf(65_536) }],
 ])("an outcome with %s changes only the rows that differ", (_, stored, outcome, change) => {
   expect(keyChangeOf("k", stored, outcome, NOW)).toEqual(change);
@@ -34,7 +34,7 @@ test.each<[string, Outcome]>([
   ["no JSON object", { state: "null" }],
   ["no JSON object", { state: '{"a":"\ud800"}' }],
   ["invalid delay", { state: "{}", alarmInMs: Number.NaN }],
-  ["invalid delay", { state: "{}", alarmInMs: CENTURY_MS + 1 }],
+  ["invalid delay", { state: "{}", alarmInMs: LONGEST_MS + 1 }],
   ["sets the alarm and cancels it", { state: "{}", alarmInMs: 1, cancelAlarm: true }],
   ["without a state", { alarmInMs: 1 }],
   ["deletion alone", { delete: true, state: "{}" }],

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from .._attach.async_cluster import AsyncAttachedCluster
     from .._attach.cluster import AttachedCluster
 
-_MAX_ALARM_DELAY = 100 * 365 * 86_400
-"""Seconds of 100 years. It keeps each time within the range of a timestamp."""
+_MAX_ALARM_DELAY = 50 * 365 * 86_400
+"""Seconds of 50 years. A time since 1970 that is given as a delay exceeds it."""
 
 Request = float | Literal["cancel", "delete"] | None
 """The last call of a step that counts. A number is the alarm's delay in seconds."""
@@ -68,7 +68,7 @@ class Step(Generic[Event]):
     def set_alarm(self, delay: Seconds) -> None:
         """Calls `on_alarm` after `delay`, in place of a pending alarm. A negative delay counts as 0.
 
-        Raises ValueError for a delay that is not finite or exceeds 100 years, and RuntimeError without `on_alarm` and
+        Raises ValueError for a delay that is not finite or exceeds 50 years, and RuntimeError without `on_alarm` and
         after `delete`.
 
         Example:
@@ -83,7 +83,7 @@ class Step(Generic[Event]):
         if isinstance(seconds, bool) or not isinstance(seconds, int | float):
             raise TypeError(f"delay is {type(delay).__name__}: pass the seconds from now as a number, or a timedelta")
         if not -math.inf < seconds <= _MAX_ALARM_DELAY:
-            raise ValueError(f"delay is {seconds} seconds: pass a finite time from now, at most 100 years")
+            raise ValueError(f"delay is {seconds} seconds: give a delay, not a time, of at most 50 years")
         self._request = float(max(0, seconds))
 
     def cancel_alarm(self) -> None:

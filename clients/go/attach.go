@@ -194,10 +194,10 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 	request := &pb.AttachRequest{Process: n.worker, StateHandlers: n.states.declaration()}
 	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, request)
 	if failure != nil {
-		// An older node does not know the call. A newer one without the flag names it in its own error.
+		// An older node does not know the call. A newer one names the flag that it lacks.
 		lacksPrefix := len(n.states) > 0 && !strings.Contains(failure.Message, pb.HedgerowServiceAttachProcedure)
 		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0 && !lacksPrefix)
-		if isUnknown && !strings.Contains(failure.Message, "--attach") {
+		if isUnknown && !strings.Contains(failure.Message, "--attach") && !strings.Contains(failure.Message, "--shards") {
 			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.endpoints[0].url)
 		}
 		return nil, failure

@@ -40,11 +40,13 @@ export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
 export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutcome {
   const text = textOf(body) ?? "";
   const response = responseOf(text);
+  if (response.delete && response.state)
+    throw responseError("has delete and state: give one of them");
   const state = response.state ? JSON.stringify(parseExactly(text).state) : undefined;
   const isUnchanged = stored !== null && state === JSON.stringify(parseExactly(stored));
   return {
     reply: replyOf(response),
-    state: isUnchanged || response.delete ? undefined : state,
+    state: isUnchanged ? undefined : state,
     alarmInMs: response.alarmInMs ?? undefined,
     cancelAlarm: response.cancelAlarm ?? undefined,
     delete: response.delete ?? undefined,

@@ -76,6 +76,7 @@ test.each([
   ['{"state":[]}', "has an invalid state"],
   ['{"alarmInMs":"5"}', "has an invalid alarmInMs"],
   ['{"reply":"a","replyBase64":"YQ=="}', "give one of them"],
+  ['{"delete":true,"state":{}}', "has delete and state"],
   ['{"replyBase64":"%"}', "has an invalid replyBase64"],
 ])("the response %s fails the step", async (response, problem) => {
   expect(await problemOf(step({}, response))).toContain(problem);

@@ -161,6 +161,12 @@ export class AttachServer {
     if (joined.some(({ incarnation }) => incarnation < newSince)) this.relay.reportGap();
   }
 
+  /** Names of the attached processes that have a handler for this state prefix. */
+  processesWith(prefix: string): string[] {
+    const all = this.#attachments.all().toArray();
+    return all.filter(({ stateHandlers }) => stateHandlers.has(prefix)).map((each) => each.process);
+  }
+
   /** The attached processes, oldest first. */
   processes(): MessageInitShape<typeof wire.ProcessStatusSchema>[] {
     return Array.from(this.#attachments.all(), (attachment) => {

@@ -1,6 +1,7 @@
 import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
 import { HedgerowError, usageError } from "../errors.ts";
 import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { describeStatePrefixes } from "../keys/state-prefixes/prefix-checks.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
 import { MAX_ALARM_TIMEOUT_MS } from "../portable/run-step.ts";
 
@@ -20,8 +21,9 @@ export class ProcessStateHandlers {
       if (this.has(prefix))
         throw usageError(`attach: ${name} has two handlers of states: give one`);
       if (!statePrefixes.includes(prefix)) {
-        const fix = "start the nodes with --state-prefix, or run `hedgerow states add`";
-        throw new HedgerowError("not_found", `attach: ${name} is no state prefix: ${fix}`);
+        const problem = `${name} is no state prefix (${describeStatePrefixes(statePrefixes)})`;
+        const fix = "correct it, start the nodes with --state-prefix, or run `hedgerow states add`";
+        throw new HedgerowError("not_found", `attach: ${problem}: ${fix}`);
       }
       const timeoutMs = Math.min(alarmTimeoutMs || DEFAULT_ALARM_TIMEOUT_MS, MAX_ALARM_TIMEOUT_MS);
       this.#alarmTimeoutsMs.set(prefix, handlesAlarm ? timeoutMs : null);

@@ -4,6 +4,7 @@ import { COMMON_LIMITS, type EntryLimits, SPANNER_LIMITS } from "../limits.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { PurgeDue } from "./expiry/purge-due.ts";
 import type { Fence, LockStore, LogStore, SettingStore } from "../store/ports.ts";
+import type { MemberDeclarers } from "./state-prefixes/prefix-declarers.ts";
 import type { StatePrefixes } from "./state-prefixes/state-prefixes.ts";
 
 /** Versions to keep of each key: the newest ones, and those younger than an age. */
@@ -44,6 +45,8 @@ export interface LogOptions extends LeaderAccess {
   readonly members: () => readonly string[];
   /** Names of other clusters' locks that use the same log table. If there are any, no version is deleted. */
   readonly otherLocks: () => Promise<readonly string[]>;
+  /** What declares a state prefix at this node. */
+  readonly ownDeclarers: (prefix: string) => MemberDeclarers;
   /** null: keep all versions. */
   readonly retention: Retention | null;
 }

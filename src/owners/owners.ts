@@ -30,6 +30,7 @@ interface OwnersOptions
   readonly onKey: KeyHandler | undefined;
   /** See KeyMessagesOptions. */
   readonly stepHandlerOf?: ((key: string) => StepHandler | undefined) | undefined;
+  readonly statePrefixes?: (() => readonly string[]) | undefined;
   readonly maxMessageBytes?: number | undefined;
   readonly maxCalls?: number | undefined;
   /** Called when the cluster's shards differ from this node's. */
@@ -104,6 +105,7 @@ export class Owners {
       shutdown,
       onKey: options.onKey,
       stepHandlerOf: options.stepHandlerOf,
+      statePrefixes: options.statePrefixes,
       maxMessageBytes: options.maxMessageBytes,
       maxCalls: options.maxCalls,
       shardHolder,

@@ -413,6 +413,7 @@ type HedgerowServiceClient interface {
 	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
 	//
 	// - `not_found`: there is no such prefix.
+	// - `taken`: a member's flag or option, or an attached process, still declares the prefix.
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
 	//
@@ -1704,6 +1705,7 @@ type HedgerowServiceHandler interface {
 	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
 	//
 	// - `not_found`: there is no such prefix.
+	// - `taken`: a member's flag or option, or an attached process, still declares the prefix.
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
 	//

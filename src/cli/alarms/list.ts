@@ -18,6 +18,7 @@ import {
   alarmJson,
   alarmPhaseName,
 } from "./alarm-output.ts";
+import { checkAlarmPrefix } from "./check-alarm-prefix.ts";
 
 /** The largest page that a node returns. */
 const PAGE_ALARMS = 1_000;
@@ -41,6 +42,7 @@ export default command({
     withBulkClient(context, config, async (client) => {
       const { stdout, stderr } = context;
       const { prefixes } = await client.statePrefixes({});
+      checkAlarmPrefix(prefix, prefixes);
       const counts =
         prefixes.length === 0
           ? { prefixes: [], partial: false }

@@ -1,4 +1,5 @@
-import { withClient } from "../client.ts";
+import { HedgerowError } from "../../errors.ts";
+import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
 import { printJson } from "../output.ts";
@@ -7,9 +8,26 @@ export default command({
   operands: { PREFIX: "a state prefix that no node and no service declares any more" },
   flags: CLIENT_FLAGS,
   async run(context, config, [prefix = ""]) {
-    await withClient(context, config, (client) => client.removeStatePrefix({ prefix }));
-    if (config.json) return printJson(context.stdout, { removed: prefix });
-    const sequel = "its keys and alarms stay stored, and no alarm rings";
+    const pendingAlarms = await withClient(context, config, async (client) => {
+      const count = await countPendingAlarms(client, prefix);
+      await client.removeStatePrefix({ prefix });
+      return count;
+    });
+    if (config.json) return printJson(context.stdout, { removed: prefix, pendingAlarms });
+    const alarms = `${pendingAlarms ?? "an unknown number of"} pending alarm${pendingAlarms === 1 ? "" : "s"}`;
+    const sequel = `its keys and alarms stay stored, and ${alarms} will not ring`;
     context.stdout.write(`removed the state prefix ${JSON.stringify(prefix)}: ${sequel}\n`);
   },
 });
+
+/** null if no leader has an exact count. The removal needs no leader. */
+async function countPendingAlarms(client: HedgerowClient, prefix: string): Promise<number | null> {
+  try {
+    const { prefixes, partial } = await client.alarmCounts({});
+    return partial ? null : (prefixes.find((each) => each.prefix === prefix)?.pending ?? null);
+  } catch (error) {
+    if (HedgerowError.is(error, "not_supported", "no_leader", "unavailable", "timeout"))
+      return null;
+    throw error;
+  }
+}

@@ -75,6 +75,7 @@ export function operatorRoutes(
     serve(method.removeStatePrefix, async ({ prefix }, call) => {
       log("to remove a state prefix", call, { prefix: shortened(prefix) });
       const { timeoutMs, signal } = call;
+      await statePrefixes().declarers.checkNone(prefix, { signal });
       await statePrefixes().remove(prefix, { timeoutMs, signal });
       return {};
     }),

@@ -12,6 +12,11 @@ export function prefixesOverlap(a: string, b: string): boolean {
   return a.startsWith(b) || b.startsWith(a);
 }
 
+/** Names a cluster's state prefixes in an error, where they show a misspelling. */
+export function describeStatePrefixes(prefixes: readonly string[]): string {
+  return `the cluster has ${prefixes.map((prefix) => JSON.stringify(prefix)).join(", ") || "none"}`;
+}
+
 /** The problem of a cluster's state prefixes, with its fix; null if there is none. Repeated prefixes count once. */
 export function statePrefixesProblem(prefixes: readonly string[]): string | null {
   const unique = [...new Set(prefixes)];
@@ -33,6 +38,8 @@ function prefixProblem(prefix: string): string | null {
   const named = `the state prefix ${JSON.stringify(prefix)}`;
   if (UNTYPABLE.test(prefix) || !prefix.isWellFormed())
     return `${named} has a comma, a quote, white space or an unprintable character: leave it out`;
+  if (prefix.endsWith("*"))
+    return `${named} ends in *, but is no pattern: give only the beginning of the keys, such as games/`;
   const own = ["__", SCHEDULE_PREFIX].find((each) => prefixesOverlap(each, prefix));
   if (own === undefined) return null;
   return `${named} overlaps Hedgerow's own keys, which begin with ${own}: choose another`;

@@ -3,15 +3,12 @@ import type { PeerRoute } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { LogStore, SettingStore } from "../../store/ports.ts";
 import { ALARM_ROWS } from "../read/prefix-rules.ts";
-import {
-  PrefixAnnouncer,
-  type PrefixAnnouncerOptions,
-  type UnawareMember,
-} from "./prefix-announcer.ts";
+import { PrefixAnnouncer, type UnawareMember } from "./prefix-announcer.ts";
 import { prefixesOverlap, statePrefixesProblem } from "./prefix-checks.ts";
+import { PrefixDeclarers, type PrefixDeclarersOptions } from "./prefix-declarers.ts";
 import { formatPrefixSetting, parsePrefixSetting, prefixSettingName } from "./prefix-setting.ts";
 
-interface StatePrefixesOptions extends PrefixAnnouncerOptions {
+interface StatePrefixesOptions extends PrefixDeclarersOptions {
   /** null: no log table is configured. */
   readonly store: LogStore | null;
   readonly settings: SettingStore;
@@ -30,6 +27,7 @@ export interface AddPrefixOptions extends CallOptions {
  * shards reads the setting at its start. The `PrefixAnnouncer` keeps the copies current.
  */
 export class StatePrefixes {
+  readonly declarers: PrefixDeclarers;
   readonly #announcer: PrefixAnnouncer;
   readonly #observers = new Set<(prefixes: readonly string[]) => void>();
   #text: string | null = null;
@@ -39,6 +37,7 @@ export class StatePrefixes {
   readonly #reads = { begun: 0, applied: 0 };
 
   constructor(private readonly options: StatePrefixesOptions) {
+    this.declarers = new PrefixDeclarers(options);
     this.#announcer = new PrefixAnnouncer(options, {
       text: () => this.#text,
       refresh: (call) => this.refresh(call),
@@ -47,7 +46,7 @@ export class StatePrefixes {
 
   /** Handlers for requests from other nodes. */
   get routes(): readonly PeerRoute[] {
-    return this.#announcer.routes;
+    return [...this.#announcer.routes, ...this.declarers.routes];
   }
 
   /** The prefixes, sorted, from memory. */
@@ -132,7 +131,7 @@ export class StatePrefixes {
     if (prefixes.some((prefix) => !this.#prefixes.includes(prefix))) await this.add(prefixes);
   }
 
-  /** Removes a prefix, and notifies the members. Throws `not_found` if there is none, and the store's errors. */
+  /** Removes a prefix, even a declared one, and notifies the members. Throws `not_found` if there is none, and the store's errors. */
   async remove(prefix: string, call: CallOptions = {}): Promise<void> {
     const isRemoved = await this.#change(call, async (stored) =>
       stored.filter((each) => each !== prefix),
@@ -213,6 +212,6 @@ async function checkUnused(store: LogStore, prefix: string, call: CallOptions): 
   const [first] = await store.keys({ from: prefix }, 1, call);
   if (first?.key.startsWith(prefix) !== true) return;
   const problem = `the prefix ${JSON.stringify(prefix)} has keys, whose older versions a state prefix deletes`;
-  const fix = `choose another, or confirm that with \`hedgerow states add ${prefix} --trim-history\` at a node that runs without this prefix`;
+  const fix = `choose another, or confirm that with \`hedgerow states add ${prefix} --trim-history\`; if no node runs, first start one without this prefix, such as \`hedgerow serve\` with the same store and --shards`;
   throw new HedgerowError("conflict", `${problem}: ${fix}`);
 }

@@ -51,6 +51,18 @@ test("a retry refuses an empty prefix", async () => {
   expect(await alarms(["retry", ""])).toMatchObject({ code: 2, stdout: "" });
 });
 
+test.each([["retry"], ["--prefix"]])(
+  "alarms %s fails for a text that overlaps no state prefix",
+  async (word) => {
+    expect(await alarms([word, "order/"])).toEqual({
+      code: 1,
+      stdout: "",
+      stderr: expect.stringMatching(/not_found.*"orders\/"|"orders\/".*not_found/),
+    });
+    for (const text of ["ord", "orders/1"]) expect((await alarms([word, text])).code).toBe(0);
+  },
+);
+
 test("without the leader's counts the alarms are still listed, and the command fails", async () => {
   const { code, stdout, stderr } = await alarms(["--json"], { alarmCounts: refuse });
   expect(JSON.parse(stdout)).toMatchObject({ prefixes: null, alarms: [{}, {}] });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { checkOptions } from "../../../src/node/options/options.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { startStateNode } from "./transfer/transfer-kit.ts";
 
 test("states add, list and remove change the stored prefixes, and name the fix of a refusal", async () => {
@@ -40,6 +41,24 @@ test("states add, list and remove change the stored prefixes, and name the fix o
   expect(await run(["states", "remove", "orders/"])).toEqual(failure(1, "states list"));
 });
 
+test("states remove refuses a declared prefix, and counts the alarms that will not ring", async () => {
+  const { node, run } = await startStateNode(["games/"]);
+  expect(await run(["states", "remove", "games/"])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`still declared by the node ${node.address}`),
+  });
+  await run(["states", "add", "orders/"]);
+  await node.put("orders/1", "{}");
+  await node.put("__alarms/orders/1", JSON.stringify({ at: Date.now() + 3_600_000 }));
+  await until("the leader counts the alarm", async () => {
+    const { prefixes, partial } = JSON.parse((await run(["alarms", "--json"])).stdout);
+    return !partial && prefixes[1]?.pending === 1;
+  });
+  const { stdout } = await run(["states", "remove", "orders/"]);
+  expect(stdout).toContain("1 pending alarm will not ring");
+  expect((await run(["states", "list"])).stdout).toBe("games/\n");
+});
+
 test("a node without shards adds no prefix", async () => {
   const { run } = await startStateNode([], { shards: undefined });
   expect(await run(["states", "add", "games/"])).toMatchObject({
@@ -53,6 +72,7 @@ test.each<[HedgerowOptions, string]>([
   [{ statePrefixes: ["games/"], shards: 7, logTable: "", tls: "none" }, "log table"],
   [{ statePrefixes: [""], shards: 7 }, "is empty"],
   [{ statePrefixes: ["a,b/"], shards: 7 }, "has a comma"],
+  [{ statePrefixes: ["games/*"], shards: 7 }, "is no pattern"],
   [{ statePrefixes: ["a/", "a/b/"], shards: 7 }, "overlaps"],
 ])("the options %j are refused", (options, problem) => {
   expect(() => checkOptions(options)).toThrow(problem);

@@ -6408,6 +6408,7 @@ export const HedgerowService: GenService<{
    * Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
    *
    * - `not_found`: there is no such prefix.
+   * - `taken`: a member's flag or option, or an attached process, still declares the prefix.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.RemoveStatePrefix
    */

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/log.proto.
  */
 export const file_hedgerow_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChVoZWRnZXJvdy92MS9sb2cucHJvdG8SC2hlZGdlcm93LnYxIkIKDUNvbW1pdFJlcXVlc3QSJQoGd3JpdGVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuTG9nV3JpdGUSCgoCaWQYAiABKAEiwAEKCExvZ1dyaXRlEgoKAmlkGAEgASgJEicKB2NoYW5nZXMYAiADKAsyFi5oZWRnZXJvdy52MS5Mb2dDaGFuZ2USLQoKY29uZGl0aW9ucxgDIAMoCzIZLmhlZGdlcm93LnYxLkxvZ0NvbmRpdGlvbhISCgpmZW5jZV9uYW1lGAQgASgJEhMKC2ZlbmNlX3Rva2VuGAUgASgEEhIKCnRpbWVvdXRfbXMYBiABKA0SEwoLdmFsaWRfdW50aWwYByABKAEiNQoJTG9nQ2hhbmdlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIMCgRtYXJrGAMgASgJIiwKDExvZ0NvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJdCg5Db21taXRSZXNwb25zZRISCgp0aW1lc3RhbXBzGAEgAygBEikKCGZhaWx1cmVzGAIgAygLMhcuaGVkZ2Vyb3cudjEuTG9nRmFpbHVyZRIMCgR0aW1lGAMgASgBIl0KCkxvZ0ZhaWx1cmUSDQoFaW5kZXgYASABKA0SJgoFZXJyb3IYAiABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEhAKA2tleRgDIAEoCUgAiAEBQgYKBF9rZXkiFgoUUmVwb3J0RHVlUm93c1JlcXVlc3QiFwoVUmVwb3J0RHVlUm93c1Jlc3BvbnNlIikKFkNvbXBhcmVQcmVmaXhlc1JlcXVlc3QSDwoHc2V0dGluZxgBIAEoCSIqChdDb21wYXJlUHJlZml4ZXNSZXNwb25zZRIPCgdzZXR0aW5nGAEgASgJMoUCCgpMb2dTZXJ2aWNlEkEKBkNvbW1pdBIaLmhlZGdlcm93LnYxLkNvbW1pdFJlcXVlc3QaGy5oZWRnZXJvdy52MS5Db21taXRSZXNwb25zZRJWCg1SZXBvcnREdWVSb3dzEiEuaGVkZ2Vyb3cudjEuUmVwb3J0RHVlUm93c1JlcXVlc3QaIi5oZWRnZXJvdy52MS5SZXBvcnREdWVSb3dzUmVzcG9uc2USXAoPQ29tcGFyZVByZWZpeGVzEiMuaGVkZ2Vyb3cudjEuQ29tcGFyZVByZWZpeGVzUmVxdWVzdBokLmhlZGdlcm93LnYxLkNvbXBhcmVQcmVmaXhlc1Jlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_peer]);
+  fileDesc("ChVoZWRnZXJvdy92MS9sb2cucHJvdG8SC2hlZGdlcm93LnYxIkIKDUNvbW1pdFJlcXVlc3QSJQoGd3JpdGVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuTG9nV3JpdGUSCgoCaWQYAiABKAEiwAEKCExvZ1dyaXRlEgoKAmlkGAEgASgJEicKB2NoYW5nZXMYAiADKAsyFi5oZWRnZXJvdy52MS5Mb2dDaGFuZ2USLQoKY29uZGl0aW9ucxgDIAMoCzIZLmhlZGdlcm93LnYxLkxvZ0NvbmRpdGlvbhISCgpmZW5jZV9uYW1lGAQgASgJEhMKC2ZlbmNlX3Rva2VuGAUgASgEEhIKCnRpbWVvdXRfbXMYBiABKA0SEwoLdmFsaWRfdW50aWwYByABKAEiNQoJTG9nQ2hhbmdlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIMCgRtYXJrGAMgASgJIiwKDExvZ0NvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJdCg5Db21taXRSZXNwb25zZRISCgp0aW1lc3RhbXBzGAEgAygBEikKCGZhaWx1cmVzGAIgAygLMhcuaGVkZ2Vyb3cudjEuTG9nRmFpbHVyZRIMCgR0aW1lGAMgASgBIl0KCkxvZ0ZhaWx1cmUSDQoFaW5kZXgYASABKA0SJgoFZXJyb3IYAiABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEhAKA2tleRgDIAEoCUgAiAEBQgYKBF9rZXkiFgoUUmVwb3J0RHVlUm93c1JlcXVlc3QiFwoVUmVwb3J0RHVlUm93c1Jlc3BvbnNlIikKFkNvbXBhcmVQcmVmaXhlc1JlcXVlc3QSDwoHc2V0dGluZxgBIAEoCSIqChdDb21wYXJlUHJlZml4ZXNSZXNwb25zZRIPCgdzZXR0aW5nGAEgASgJIiwKGkZpbmRQcmVmaXhEZWNsYXJlcnNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCSJBChtGaW5kUHJlZml4RGVjbGFyZXJzUmVzcG9uc2USDwoHYnlfbm9kZRgBIAEoCBIRCglwcm9jZXNzZXMYAiADKAky7wIKCkxvZ1NlcnZpY2USQQoGQ29tbWl0EhouaGVkZ2Vyb3cudjEuQ29tbWl0UmVxdWVzdBobLmhlZGdlcm93LnYxLkNvbW1pdFJlc3BvbnNlElYKDVJlcG9ydER1ZVJvd3MSIS5oZWRnZXJvdy52MS5SZXBvcnREdWVSb3dzUmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlcG9ydER1ZVJvd3NSZXNwb25zZRJcCg9Db21wYXJlUHJlZml4ZXMSIy5oZWRnZXJvdy52MS5Db21wYXJlUHJlZml4ZXNSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuQ29tcGFyZVByZWZpeGVzUmVzcG9uc2USaAoTRmluZFByZWZpeERlY2xhcmVycxInLmhlZGdlcm93LnYxLkZpbmRQcmVmaXhEZWNsYXJlcnNSZXF1ZXN0GiguaGVkZ2Vyb3cudjEuRmluZFByZWZpeERlY2xhcmVyc1Jlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_peer]);
 
 /**
  * @generated from message hedgerow.v1.CommitRequest
@@ -279,6 +279,49 @@ export const ComparePrefixesResponseSchema: GenMessage<ComparePrefixesResponse> 
   messageDesc(file_hedgerow_v1_log, 9);
 
 /**
+ * @generated from message hedgerow.v1.FindPrefixDeclarersRequest
+ */
+export type FindPrefixDeclarersRequest = Message<"hedgerow.v1.FindPrefixDeclarersRequest"> & {
+  /**
+   * @generated from field: string prefix = 1;
+   */
+  prefix: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.FindPrefixDeclarersRequest.
+ * Use `create(FindPrefixDeclarersRequestSchema)` to create a new message.
+ */
+export const FindPrefixDeclarersRequestSchema: GenMessage<FindPrefixDeclarersRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_log, 10);
+
+/**
+ * @generated from message hedgerow.v1.FindPrefixDeclarersResponse
+ */
+export type FindPrefixDeclarersResponse = Message<"hedgerow.v1.FindPrefixDeclarersResponse"> & {
+  /**
+   * Whether a flag or an option of the node has the prefix.
+   *
+   * @generated from field: bool by_node = 1;
+   */
+  byNode: boolean;
+
+  /**
+   * Names of the attached processes that have a handler for the prefix.
+   *
+   * @generated from field: repeated string processes = 2;
+   */
+  processes: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.FindPrefixDeclarersResponse.
+ * Use `create(FindPrefixDeclarersResponseSchema)` to create a new message.
+ */
+export const FindPrefixDeclarersResponseSchema: GenMessage<FindPrefixDeclarersResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_log, 11);
+
+/**
  * @generated from service hedgerow.v1.LogService
  */
 export const LogService: GenService<{
@@ -311,6 +354,16 @@ export const LogService: GenService<{
     methodKind: "unary";
     input: typeof ComparePrefixesRequestSchema;
     output: typeof ComparePrefixesResponseSchema;
+  },
+  /**
+   * Returns what declares a state prefix at the receiver: its own options, and its attached processes.
+   *
+   * @generated from rpc hedgerow.v1.LogService.FindPrefixDeclarers
+   */
+  findPrefixDeclarers: {
+    methodKind: "unary";
+    input: typeof FindPrefixDeclarersRequestSchema;
+    output: typeof FindPrefixDeclarersResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_log, 0);

@@ -65,8 +65,9 @@ test.each([[[]], [["--prefix", "games/"]]])(
 );
 
 test("an export by prefix has its keys' alarms, of the same moment as the states", async () => {
-  const cluster = await startStateNode(["games/", "orders/"]);
+  const cluster = await startStateNode(["orders/"]);
   const { node, run } = cluster;
+  await run(["states", "add", "games/"]); // a node's own prefix cannot be removed
   const step = (key: string, turn: string) =>
     node.transaction({
       put: [

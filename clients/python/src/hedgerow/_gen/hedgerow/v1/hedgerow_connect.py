@@ -401,6 +401,7 @@ class HedgerowService(Protocol):
         Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
 
         - `not_found`: there is no such prefix.
+        - `taken`: a member's flag or option, or an attached process, still declares the prefix.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -2342,6 +2343,7 @@ class HedgerowServiceClient(ConnectClient):
         Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
 
         - `not_found`: there is no such prefix.
+        - `taken`: a member's flag or option, or an attached process, still declares the prefix.
         """
         return await self.execute_unary(
             request=request,
@@ -3389,6 +3391,7 @@ class HedgerowServiceSync(Protocol):
         Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
 
         - `not_found`: there is no such prefix.
+        - `taken`: a member's flag or option, or an attached process, still declares the prefix.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -5328,6 +5331,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
 
         - `not_found`: there is no such prefix.
+        - `taken`: a member's flag or option, or an attached process, still declares the prefix.
         """
         return self.execute_unary(
             request=request,

@@ -30,7 +30,7 @@ function rowOf([name, { labels, help }]: [string, Exposed]): string[] {
 /** Type of a metric by the rule in docs/reference/metrics.md. */
 function typeOf(name: string): string {
   if (name.endsWith("_total")) return "counter";
-  return /_(duration_seconds|size)$/.test(name) ? "histogram" : "gauge";
+  return /_(duration_seconds|delay_seconds|size)$/.test(name) ? "histogram" : "gauge";
 }
 
 async function documented(): Promise<string[][]> {
@@ -50,9 +50,13 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   real.node.schedule("report", "30 2 * * *", () => {});
   await until("the schedule has metrics", async () => (await page(real)).includes('"report"'));
   const exposed = [...parseExposition(await page(real))];
-  const { url } = await serve(await testFolder(), ["--attach"]);
-  const withAttach = parseExposition(await (await fetch(`${url}/metrics`)).text());
-  const all = [...new Map([...withAttach, ...exposed])];
+  const flags = ["--attach", "--shards", "7", "--state-prefix", "games/", "--lease", "60s"];
+  const { url } = await serve(await testFolder(), flags);
+  const servedPage = async () => await (await fetch(`${url}/metrics`)).text();
+  await until("the leader counts alarms", async () => (await servedPage()).includes('"games/"'));
+  // A metric without samples shows no labels.
+  const families = [...parseExposition(await servedPage()), ...exposed];
+  const all = [...new Map(families.toSorted(([, a], [, b]) => a.labels.size - b.labels.size))];
   expect((await documented()).toSorted()).toEqual(all.map(rowOf).toSorted());
   for (const [name, { type }] of all) expect([name, type]).toEqual([name, typeOf(name)]);
   const own = exposed.map(([name]) => name).filter((name) => name.startsWith("hedgerow_"));

@@ -53,7 +53,9 @@ export class MessageSteps {
     const outcome = await this.#callHandler(prefix, message, stored);
     let end: StepEnd;
     if (outcome instanceof HedgerowError) {
-      end = (await keys.isCurrentAfter(context, stored, since)) ? "rejected" : "discarded";
+      const isCurrent = await keys.isCurrentAfter(context, stored, since);
+      if (isCurrent && outcome.code !== "rejected") throw outcome;
+      end = isCurrent ? "rejected" : "discarded";
     } else {
       checkBytes("reply", outcome.reply, maxReplyBytes);
       const change = keyChangeOf(context.key, stored, outcome, clock.wallMicros() / 1e3);
@@ -66,7 +68,7 @@ export class MessageSteps {
     return outcome instanceof HedgerowError ? outcome : outcome.reply;
   }
 
-  /** Returns the handler's outcome, or the error of its rejection. Throws if it has failed, or its signal has aborted. */
+  /** Returns the handler's outcome, or the error of its rejection or failure. Throws if it has no result, or its signal has aborted. */
   async #callHandler(
     prefix: string,
     message: StepMessage,
@@ -85,8 +87,9 @@ export class MessageSteps {
       outcome = isRejected(thrown) ? rejectedError(thrown) : handlerFailedError(thrown);
     }
     checkWanted(message);
-    if (outcome instanceof HedgerowError && outcome.code !== "rejected") throw outcome;
-    return outcome;
+    if (!(outcome instanceof HedgerowError)) return outcome;
+    if (outcome.code === "rejected" || outcome.code === "handler_failed") return outcome;
+    throw outcome;
   }
 }
 

@@ -113,6 +113,18 @@ test("control: without the check before the reply, such steps reply from the cac
   expect(repliesAfterDirectWrites()).toEqual(["1", "1"]);
 });
 
+test("a handler's failure on a state that was replaced before its message does not reach the sender", () => {
+  const story = new StepStory();
+  story.send("move");
+  story.put({ moves: 40 });
+  story.handlers.beforeMessage = () => {
+    if (story.handlers.seen.at(-1) === 1) throw new Error("the old state is broken");
+  };
+  expect(story.send("move")).toBe("41");
+  expect(story.errorOf("fail")?.code).toBe("handler_failed");
+  expect(story.handlers.seen).toEqual([0, 1, 40, 41]);
+});
+
 test("reading steps that wait for one key share a check", () => {
   const story = new StepStory();
   story.send("move");

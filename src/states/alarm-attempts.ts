@@ -20,6 +20,11 @@ import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
 const MAX_ATTEMPTS = 10;
 /** Attempts in a row without a result after which an alarm has failed. Each may have killed a process. */
 const MAX_UNENDED = 3;
+/**
+ * Minimum milliseconds between the starts of two attempts that fail their alarms if they have no result. An alarm that
+ * kills its process would otherwise fail all that are due with it.
+ */
+const LAST_ATTEMPT_GAP_MS = 500;
 /** Pause after the first attempt in milliseconds. It doubles, and gets a random part of up to a half. */
 const FIRST_PAUSE_MS = 1_000;
 
@@ -32,6 +37,8 @@ export type RingResult =
   /** The key has no alarm, or a failed one. */
   | { readonly kind: "no_alarm" }
   | { readonly kind: "not_due"; readonly dueInMs: number }
+  /** The alarm stays due: see LAST_ATTEMPT_GAP_MS. */
+  | { readonly kind: "postponed" }
   /** No handler has got the alarm. It stays due, and no attempt has counted. */
   | { readonly kind: "no_handler"; readonly error: string };
 
@@ -77,6 +84,8 @@ interface Attempt {
 export class AlarmAttempts {
   readonly #abandoned: AbandonedHandlers;
   readonly #warner: RateLimitedWarner;
+  /** By the node's clock. See LAST_ATTEMPT_GAP_MS. */
+  #nextLastAttemptAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: AlarmAttemptsOptions) {
     this.#abandoned = new AbandonedHandlers(options);
@@ -132,6 +141,8 @@ export class AlarmAttempts {
       const problem = `no handler on ${self} takes the alarms of ${JSON.stringify(prefix)}`;
       return { kind: "no_handler", error: `${problem}: run a service that has an alarm handler` };
     }
+    if (unended + 1 === MAX_UNENDED && !force && !this.#admitLastAttempt())
+      return { kind: "postponed" };
     const number = attempts + 1;
     const alarm = {
       ...before,
@@ -141,6 +152,14 @@ export class AlarmAttempts {
     };
     const begun = await keys.commit(owned, stored, { alarm });
     return begun && { turn, prefix, number, timeoutMs, before, stored: begun };
+  }
+
+  /** Returns false if another alarm has just begun its last attempt. */
+  #admitLastAttempt(): boolean {
+    const now = this.options.runtime.clock.now();
+    if (now < this.#nextLastAttemptAt) return false;
+    this.#nextLastAttemptAt = now + LAST_ATTEMPT_GAP_MS;
+    return true;
   }
 
   /** Returns at the timeout and at a planned move, even if the handler goes on. The handler keeps the key's turn. */

@@ -117,5 +117,5 @@ export class AlarmServer {
 function resultOf(ring: RingResult): Result {
   if (ring.kind === "not_due") return { outcome: NoticeOutcome.NOT_DUE, dueInMs: ring.dueInMs };
   if (ring.kind === "no_handler") return { outcome: NoticeOutcome.NO_HANDLER, error: ring.error };
-  return { outcome: NoticeOutcome.ENDED };
+  return { outcome: ring.kind === "postponed" ? NoticeOutcome.BUSY : NoticeOutcome.ENDED };
 }

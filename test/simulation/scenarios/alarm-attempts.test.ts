@@ -156,6 +156,44 @@ test("an alarm that kills its owner three times has failed", () => {
   expect(story.alarm).toEqual({ attempts: 3, error: expect.stringContaining("without a result") });
 });
 
+test("an alarm that kills its node fails alone, although other alarms are due with it each time", () => {
+  const story = new StepStory({ nodes: 1 });
+  const node = story.owner;
+  const others = Array.from({ length: 10 }, (_, i) => `${KEY}${i}`);
+  let isKilled = false;
+  story.handlers.onAlarm = ({ key }) => {
+    if (key !== KEY) return story.sleep(200);
+    isKilled = true;
+    return new Promise(() => {});
+  };
+  story.value(Promise.all([KEY, ...others].map((key) => story.start("alarm:500", {}, key))));
+  for (let kills = 0; kills < 3; kills++) {
+    story.until("the alarm kills the node", 20_000, () => isKilled);
+    story.pass(20);
+    story.cluster.crash(node);
+    isKilled = false;
+    story.pass(10_000);
+    story.cluster.restart(node);
+  }
+  story.pass(20_000);
+  const { entries } = story.value(story.client.core.log.reader.list({ prefix: ALARM_ROWS }));
+  expect(entries.map(({ key }) => key)).toEqual([ALARM_ROWS + KEY]);
+  expect(story.alarm).toEqual({ attempts: 3, error: expect.stringContaining("without a result") });
+});
+
+test("an attempt that the stop of the only node ends does not count", () => {
+  const story = new StepStory({ nodes: 1 });
+  const node = story.owner;
+  story.handlers.onAlarm = untilAborted;
+  story.send("alarm:0");
+  story.untilAttempts(1, 2_000);
+  story.cluster.stop(node);
+  story.pass(10_000);
+  story.cluster.restart(node);
+  story.untilAttempts(2, 10_000);
+  expect(story.handlers.attempts).toEqual([1, 1]);
+});
+
 test.each(["obeys", "ignores"])(
   "an attempt that %s its signal at a planned move does not count",
   (manner) => {

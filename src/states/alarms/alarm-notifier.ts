@@ -139,6 +139,7 @@ export class AlarmNotifier {
   async #call(batch: readonly TrackedAlarm[]): Promise<Response[]> {
     const { options } = this;
     const { prefix, warner, signal } = options;
+    if (options.owners === null) return batch.map(() => ({ cause: "no-shards" }));
     const owner = this.#ownerOf(batch[0] as TrackedAlarm);
     if (owner === null) return batch.map(() => ({ cause: "no-owner" }));
     const request = { prefix, notices: batch.map(({ key, timestamp }) => ({ key, timestamp })) };

@@ -6,13 +6,15 @@ import type { Clock } from "../../runtime/runtime.ts";
 
 /** The causes of late alarms, each with its fix. */
 const CAUSES = {
+  "no-shards":
+    "the leader runs without shards, and knows no owner: give all nodes the same --shards",
   "no-owner": "no node owns their keys: start a service with keyStates, or see `hedgerow doctor`",
   "no-handler":
     "their owner has no handler for them: start its service with onAlarm for the prefix",
   "older-owner": "their owner has a release before 0.6.0: update that node",
   unreachable: "their owner does not respond: check that node and the network",
   error: "their owner cannot read or store them: see the error",
-  busy: "their owner runs its maximum of alarm handlers: make them faster, or add nodes",
+  busy: "their owner runs its maximum of alarm handlers, or fewer after crashes: make them faster, or add nodes",
   waiting:
     "their owner waits for the key's turn, its service or the database: look for a slow handler",
   "not-due": "they are not due by their owner's clock: set the clocks of the nodes",

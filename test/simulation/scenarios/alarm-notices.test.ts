@@ -203,6 +203,21 @@ test("while no node owns keys, the leader warns of late alarms", () => {
   story.untilRung(["games/1"], 2_000);
 });
 
+test("a leader without shards names itself as the cause of late alarms, and the next leader rings them", () => {
+  const configure = (address: string) => (address === "plain:1" ? { sharding: undefined } : {});
+  const story = new AlarmStory({ nodes: 1, configure });
+  const owner = story.leader;
+  const plain = story.cluster.add("plain:1");
+  story.pass(3_000);
+  story.value(owner.core.handover.stepDown({}));
+  story.until("the node without shards leads", 10_000, () => story.leader === plain);
+  story.setAlarms(["games/1"], 0);
+  story.pass(12_000);
+  expect(story.warningsOf("the leader runs without shards")).toMatchObject([{ key: "games/1" }]);
+  story.cluster.stop(plain);
+  story.untilRung(["games/1"], 10_000);
+});
+
 test.each([30, 3_000, 20_000])(
   "an owner whose clock is %d ms behind rings on time by that clock",
   (behindMs) => {

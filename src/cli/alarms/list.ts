@@ -4,6 +4,7 @@ import {
   AlarmPhase,
   type AlarmStatus,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { prefixesOverlap } from "../../keys/state-prefixes/prefix-checks.ts";
 import { type HedgerowClient, withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -87,8 +88,7 @@ async function readCounts(
 ): Promise<Pick<AlarmCountsResponse, "prefixes" | "partial"> | null> {
   try {
     const { prefixes, partial } = await client.alarmCounts({});
-    const overlaps = (other: string) => other.startsWith(prefix) || prefix.startsWith(other);
-    return { prefixes: prefixes.filter((each) => overlaps(each.prefix)), partial };
+    return { prefixes: prefixes.filter((each) => prefixesOverlap(each.prefix, prefix)), partial };
   } catch (error) {
     if (!HedgerowError.is(error, "not_supported", "no_leader", "unavailable", "timeout"))
       throw error;

@@ -10,6 +10,7 @@ import {
 } from "../portable/abandoned-handlers.ts";
 import { anySignal, onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
+import { DecidingAttempts } from "./deciding-attempts.ts";
 import { keyChangeOf, stateForStep } from "./key-change.ts";
 import { directWriteError, isRelayed, keyMovedError, noResultError } from "./step-errors.ts";
 import type { StepMetrics } from "./step-metrics.ts";
@@ -20,11 +21,6 @@ import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
 const MAX_ATTEMPTS = 10;
 /** Attempts in a row without a result after which an alarm has failed. Each may have killed a process. */
 const MAX_UNENDED = 3;
-/**
- * Minimum milliseconds between the starts of two attempts that fail their alarms if they have no result. An alarm that
- * kills its process would otherwise fail all that are due with it.
- */
-const LAST_ATTEMPT_GAP_MS = 500;
 /** Pause after the first attempt in milliseconds. It doubles, and gets a random part of up to a half. */
 const FIRST_PAUSE_MS = 1_000;
 
@@ -37,12 +33,12 @@ export type RingResult =
   /** The key has no alarm, or a failed one. */
   | { readonly kind: "no_alarm" }
   | { readonly kind: "not_due"; readonly dueInMs: number }
-  /** The alarm stays due: see LAST_ATTEMPT_GAP_MS. */
-  | { readonly kind: "postponed" }
+  /** The attempt must run alone, and another one does. The alarm stays due, and no attempt has counted. */
+  | { readonly kind: "deferred" }
   /** No handler has got the alarm. It stays due, and no attempt has counted. */
   | { readonly kind: "no_handler"; readonly error: string };
 
-/** The reason to look at a key's alarm. */
+/** The reason to check a key's alarm. */
 export interface AlarmCue {
   readonly prefix: string;
   /** Timestamp of a version of the alarm's row. An older cached version does not count. */
@@ -78,17 +74,19 @@ interface Attempt {
   readonly before: StoredAlarm;
   /** The key with the stored attempt. */
   readonly stored: StoredKey;
+  /** Disposed at the attempt's end. It has a deciding attempt's right to run. */
+  readonly held: Disposable;
 }
 
 /** Runs the attempts of alarms. Each is stored before it runs, so it counts even if it ends this process. */
 export class AlarmAttempts {
   readonly #abandoned: AbandonedHandlers;
+  readonly #deciding: DecidingAttempts;
   readonly #warner: RateLimitedWarner;
-  /** By the node's clock. See LAST_ATTEMPT_GAP_MS. */
-  #nextLastAttemptAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: AlarmAttemptsOptions) {
     this.#abandoned = new AbandonedHandlers(options);
+    this.#deciding = new DecidingAttempts(options.runtime.clock, options.shutdown);
     this.#warner = new RateLimitedWarner(options.runtime.clock, options.logger);
   }
 
@@ -105,8 +103,10 @@ export class AlarmAttempts {
       (await this.#begin(turn, cue, await keys.load(turn.owned)));
     if (begun === null) throw directWriteError(turn.owned.key);
     if ("kind" in begun) return begun;
+    using _ = begun.held;
     const delayMs = this.#wallMs() - (begun.before.at ?? 0);
     const end = await this.#callHandler(begun);
+    if (end.kind === "unended") this.#deciding.onCrash();
     if (end.kind === "uncounted") {
       onTakenBack();
       return await this.#takeBack(begun, end.error);
@@ -141,8 +141,10 @@ export class AlarmAttempts {
       const problem = `no handler on ${self} takes the alarms of ${JSON.stringify(prefix)}`;
       return { kind: "no_handler", error: `${problem}: run a service that has an alarm handler` };
     }
-    if (unended + 1 === MAX_UNENDED && !force && !this.#admitLastAttempt())
-      return { kind: "postponed" };
+    using held = new DisposableStack();
+    const isDeciding = unended === MAX_UNENDED - 1 && !force;
+    if (isDeciding && held.use(await this.#deciding.tryAcquire()) === null)
+      return { kind: "deferred" };
     const number = attempts + 1;
     const alarm = {
       ...before,
@@ -151,15 +153,7 @@ export class AlarmAttempts {
       unended: unended + 1,
     };
     const begun = await keys.commit(owned, stored, { alarm });
-    return begun && { turn, prefix, number, timeoutMs, before, stored: begun };
-  }
-
-  /** Returns false if another alarm has just begun its last attempt. */
-  #admitLastAttempt(): boolean {
-    const now = this.options.runtime.clock.now();
-    if (now < this.#nextLastAttemptAt) return false;
-    this.#nextLastAttemptAt = now + LAST_ATTEMPT_GAP_MS;
-    return true;
+    return begun && { turn, prefix, number, timeoutMs, before, stored: begun, held: held.move() };
   }
 
   /** Returns at the timeout and at a planned move, even if the handler goes on. The handler keeps the key's turn. */
@@ -271,9 +265,9 @@ function handlerEndOf(thrown: unknown, turn: OwnTurn, operation: Operation): Han
   }
   if (operation.ended?.code !== "timeout")
     return { kind: "failed", error: handlerFailedError(thrown).message };
-  const problem = `the alarm's handler has not ended within ${operation.timeoutMs} ms`;
+  const problem = `the alarm's handler has not ended within ${operation.timeoutMs} ms, and its key waits until it has`;
   return {
     kind: "failed",
-    error: `${problem}: make it faster, or give the alarm a longer timeout`,
+    error: `${problem}: end it at its signal or restart its process, or give slow work a longer timeout`,
   };
 }

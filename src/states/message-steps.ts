@@ -9,6 +9,9 @@ import { directWriteError, isRelayed, keyMovedError, noResultError } from "./ste
 import type { StepEnd, StepMetrics } from "./step-metrics.ts";
 import type { StoredKey, StoredKeys } from "./stored-keys.ts";
 
+/** Runs of one message that direct writes may discard. A handler that writes its own key would discard every run. */
+const MAX_RUNS = 3;
+
 export interface MessageStepsOptions {
   readonly clock: Clock;
   readonly keys: StoredKeys;
@@ -31,14 +34,15 @@ export class MessageSteps {
     try {
       const cached = keys.cached(context);
       verdict = cached && (await this.#step(prefix, message, cached, arrivedAt));
-      verdict ??= await this.#step(prefix, message, await keys.load(context), -Infinity);
+      for (let runs = cached === null ? 0 : 1; verdict === null && runs < MAX_RUNS; runs++)
+        verdict = await this.#step(prefix, message, await keys.load(context), -Infinity);
     } catch (error) {
       keys.forget(context.key);
       metrics.messages[endOf(error, sender)]++;
       throw error;
     }
     if (verdict instanceof Uint8Array) return verdict;
-    throw verdict ?? directWriteError(context.key);
+    throw verdict ?? directWriteError(context.key, "conflict");
   }
 
   /** Returns null if another writer has replaced `stored`. Without a commit, it must be current after `since`. */

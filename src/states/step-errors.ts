@@ -7,10 +7,10 @@ export function keyMovedError(key: string): HedgerowError {
   return new HedgerowError("moved", `${problem}: ask its owner`);
 }
 
-/** The error for a step on a freshly loaded key that another writer has changed. The sender's node tries again. */
-export function directWriteError(key: string): HedgerowError {
+/** The error for a step on a freshly loaded key that another writer has changed. After `moved` the sender's node tries again. */
+export function directWriteError(key: string, code: "moved" | "conflict" = "moved"): HedgerowError {
   const problem = `${JSON.stringify(key)} was written directly during its step, which has stored nothing`;
-  return new HedgerowError("moved", `${problem}: change a state only through its handler`);
+  return new HedgerowError(code, `${problem}: change a state only through its handler`);
 }
 
 /** The error for a handler whose process has ended, or whose connection broke. */

@@ -41,7 +41,12 @@ const CAUSE_OF: Readonly<Partial<Record<NoticeOutcome, LateCause>>> = {
   [NoticeOutcome.NO_HANDLER]: "no-handler",
   [NoticeOutcome.BUSY]: "busy",
   [NoticeOutcome.MOVED]: "no-owner",
+  [NoticeOutcome.STUCK]: "stuck",
+  [NoticeOutcome.DEFERRED]: "deferred",
 };
+
+/** The responses after which an alarm pauses without an open notice. */
+const ACCEPTED: readonly LateCause[] = ["backlog", "waiting", "not-due", "deferred"];
 
 /** The due alarms of one owner. */
 interface OwnerQueue {
@@ -164,7 +169,7 @@ export class AlarmNotifier {
   /** Pauses the alarm if its owner has accepted the notice. Returns whether the owner has. */
   #accept(alarm: TrackedAlarm, { cause, dueInMs = 0 }: Response): boolean {
     alarm.isInProgress = cause === "waiting";
-    if (cause !== "backlog" && cause !== "waiting" && cause !== "not-due") return false;
+    if (!ACCEPTED.includes(cause)) return false;
     // The owner's clock may be corrected meanwhile, so a long wait for it is split into growing parts.
     const longestMs = cause === "not-due" ? Math.max(1, dueInMs || 0) : PAUSE_MS.longest;
     const pauseMs = Math.min(PAUSE_MS.first * 2 ** alarm.pauses, longestMs);

@@ -88,6 +88,8 @@ export class AlarmServer {
       return result;
     } catch (error) {
       if (HedgerowError.is(error, "moved", "stopped")) return { outcome: NoticeOutcome.MOVED };
+      // The node has named the handler in its log.
+      if (HedgerowError.is(error, "handler_failed")) return { outcome: NoticeOutcome.STUCK };
       // The response may have left already.
       this.#warner.warn("ring", "cannot ring an alarm: retrying", { key, ...errorFields(error) });
       return { outcome: NoticeOutcome.ERROR, error: messageOf(error) };
@@ -116,6 +118,7 @@ export class AlarmServer {
 
 function resultOf(ring: RingResult): Result {
   if (ring.kind === "not_due") return { outcome: NoticeOutcome.NOT_DUE, dueInMs: ring.dueInMs };
+  if (ring.kind === "deferred") return { outcome: NoticeOutcome.DEFERRED };
   if (ring.kind === "no_handler") return { outcome: NoticeOutcome.NO_HANDLER, error: ring.error };
-  return { outcome: ring.kind === "postponed" ? NoticeOutcome.BUSY : NoticeOutcome.ENDED };
+  return { outcome: NoticeOutcome.ENDED };
 }

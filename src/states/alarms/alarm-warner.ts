@@ -14,9 +14,12 @@ const CAUSES = {
   "older-owner": "their owner has a release before 0.6.0: update that node",
   unreachable: "their owner does not respond: check that node and the network",
   error: "their owner cannot read or store them: see the error",
-  busy: "their owner runs its maximum of alarm handlers, or fewer after crashes: make them faster, or add nodes",
+  busy: "their owner runs its maximum of alarm handlers: make them faster, or add nodes",
   waiting:
     "their owner waits for the key's turn, its service or the database: look for a slow handler",
+  stuck: "a handler of their key has not ended: end it at its signal, or restart its process",
+  deferred:
+    "they run one at a time after two attempts without a result: look for a handler that crashes its process",
   "not-due": "they are not due by their owner's clock: set the clocks of the nodes",
   backlog: "they were due during an outage, or too many at once: add nodes if this lasts",
 } as const;

@@ -143,6 +143,22 @@ test("an attempt fails at its timeout, while its handler keeps the key's turn an
   expect(story.game).toEqual({ moves: 1, rings: 0 });
 });
 
+test("while a handler hangs, its alarm has no next attempt, and the error and the leader say so", () => {
+  const story = new StepStory();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  story.handlers.onAlarm = () => promise;
+  story.send("alarm:0");
+  story.pass(ALARM_TIMEOUT_MS + 15_000);
+  expect(story.alarm).toMatchObject({
+    attempts: 1,
+    error: expect.stringContaining("its key waits"),
+  });
+  const late = story.warnings.filter(({ text }) => text.startsWith("alarms are late"));
+  expect(late).toMatchObject([{ text: expect.stringContaining("has not ended: end it") }]);
+  resolve();
+  story.untilAttempts(2, 2_000);
+});
+
 test("an alarm that kills its owner three times has failed", () => {
   const story = new StepStory({ nodes: 4 });
   story.handlers.onAlarm = () => new Promise(() => {});

@@ -10,6 +10,7 @@ import {
 } from "../../../src/keys/state-prefixes/prefix-setting.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import { NodeLink } from "../attach/node-link.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
@@ -184,6 +185,34 @@ test("an alarm that kills three processes has failed", () => {
   story.pass(15_000);
   expect(story.handlers.attempts).toEqual([1, 2, 3]);
   expect(story.alarm).toEqual({ attempts: 3, error: expect.stringContaining("without a result") });
+});
+
+test("an alarm that kills its process fails alone, also after a retry", () => {
+  const story = new AttachedStory();
+  const healthy = ["games/1", "games/2", "games/3"];
+  const { admin } = story.client.core.alarms as Alarms;
+  const all = { prefix: PREFIX, after: "" };
+  let process = story.attach();
+  let crashes = 0;
+  story.handlers.onAlarm = async ({ key }) => {
+    await story.sleep(key === KEY ? 1_000 : 4_000);
+    if (key !== KEY) return;
+    process.crash();
+    crashes++;
+  };
+  for (const round of [0, 1]) {
+    for (const key of healthy) story.value(story.start("alarm:0", {}, key));
+    if (round === 0) story.send("alarm:0");
+    else story.value(admin.retry(all, {}));
+    for (const count of [1, 2, 3]) {
+      story.until("a crash", 40_000, () => crashes === 3 * round + count);
+      story.pass(4_000); // all retries become due
+      process = story.attach();
+    }
+    story.pass(30_000);
+    const { alarms } = story.value(admin.list({ ...all, phases: [], limit: 0 }, {}));
+    expect(alarms).toMatchObject([{ key: KEY, phase: "failed", attempts: 3 }]);
+  }
 });
 
 test.each(["a standby", "no standby"])(

@@ -144,16 +144,16 @@ test("no handler sees a value that a direct write replaced over 10 s ago", () =>
   expect(story.handlers.seen).toEqual([0, 40]);
 });
 
-test("a message whose every run meets a direct write is repeated with pauses, and stores nothing", () => {
+test("a message whose every run meets a direct write fails after three runs, and stores nothing", () => {
   const story = new StepStory();
   const { log } = story.client.core;
   story.handlers.beforeMessage = () => log.put(KEY, '{"moves":40}');
   const { error } = story.outcome(story.start("move", { timeoutMs: 3_000 }));
   expect(error).toMatchObject({
-    code: "moved",
+    code: "conflict",
     message: expect.stringContaining("written directly"),
   });
-  expect(story.handlers.seen.length).toBeWithin(3, 20);
+  expect(story.handlers.seen.length).toBe(3);
   expect(story.game?.moves).toBe(40);
 });
 

@@ -356,12 +356,48 @@ BIDS = [{"amount": amount, "note": "", "later": later} for amount, later in ((5,
         (lambda bids: bids.__setitem__(0, Bid(6)), [None, "b", "c"], True),
     ],
 )
-def test_only_a_changed_item_of_a_list_loses_its_unknown_fields(
+def test_only_a_replaced_item_of_a_list_loses_its_unknown_fields(
     change: Callable[[list[Bid]], object], kept: list[str | None], is_logged: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     tree = tree_after(Auction, {"bids": BIDS}, lambda auction: change(auction.bids))
     assert [bid.get("later") for bid in tree["bids"]] == kept
     assert ("the state of 'k/7' loses the field 'bids.0.later'" in caplog.text) == is_logged == bool(caplog.text)
+
+
+@pytest.mark.parametrize(
+    ("change", "kept"),
+    [
+        (lambda bids: bids[1:], ["b"]),
+        (lambda bids: bids[:1], ["a"]),
+        (lambda bids: [Bid(5), *bids], [None, "a", "b"]),
+        (lambda _: [Bid(5)] * 3, ["a", "b", None]),
+        (lambda _: [Bid(6), Bid(5)], [None, "b"]),
+        (lambda _: [Bid(5)], [None]),
+    ],
+)
+def test_an_item_never_gets_the_unknown_fields_of_its_removed_twin(
+    change: Callable[[list[Bid]], list[Bid]], kept: list[str | None], caplog: pytest.LogCaptureFixture
+) -> None:
+    tree = tree_after(Auction, {"bids": BIDS[:2]}, lambda auction: setattr(auction, "bids", change(auction.bids)))
+    assert [bid.get("later") for bid in tree["bids"]] == kept
+    assert ("loses the field" in caplog.text) == (not {"a", "b"} <= set(kept) and None in kept)
+
+
+def test_an_object_keeps_its_unknown_fields_under_a_new_name_and_when_it_changes_in_place() -> None:
+    def rename(auction: Auction) -> None:
+        auction.by_user = {"z": auction.by_user["a"], "a": Bid(9)}
+
+    moved = tree_after(Auction, {"by_user": {"a": BIDS[0]}}, rename)["by_user"]
+    assert moved == {"z": BIDS[0], "a": {"amount": 9, "note": ""}}
+    tree = tree_after(
+        box_of(list[Cell]), {"item": [{"row": 1, "later": 1}]}, lambda box: setattr(box.item[0], "row", 2)
+    )
+    assert tree == {"item": [{"row": 2, "later": 1}]}
+
+
+def test_the_error_of_a_stored_null_names_its_fix() -> None:
+    with pytest.raises(hedgerow.HandlerFailedError, match="'bids' is None, not list: make the field optional"):
+        stored_after(Auction, {"bids": None}, read)
 
 
 def test_unknown_fields_follow_the_items_that_a_constructor_sorts() -> None:

@@ -9,13 +9,14 @@ from typing import Any, NamedTuple, NoReturn, get_origin
 from .annotations import converter_of
 from .converters import Decoding, MisfitError
 from .record_converters import DataclassConverter, dump_tree, is_model
-from .unknown_fields import Path, unknown_fields, with_unknown_fields
+from .unknown_fields import FieldMerger, Objects, Path, objects_of, unknown_fields
 
 _MAX_STATE_BYTES = 64 * 1024
 """A state travels with each message."""
 _MAX_PATH_LENGTH = 100
 """Maximum characters of a field's path in an error. The keys of a dict may be long."""
 _STORED_FIX = "correct the state's type, put a valid state, or delete the key"
+_NULL_FIX = "make the field optional, as `list[str] | None`, or let a service in Go store no nil (see its `Initial`)"
 _NEW_FIX = "store only values of the field's type"
 
 
@@ -28,6 +29,8 @@ class LoadedState(NamedTuple):
     stored: dict[str, Any]
     before: dict[str, Any]
     """The encoding of `value` before the handler's call."""
+    objects: Objects
+    """The objects of `before`. Empty if it equals `stored`, so no field is unknown."""
 
 
 class StateJson:
@@ -58,10 +61,13 @@ class StateJson:
             value = self._converter.decode(stored, decoding)
             if decoding.may_have_defaults:
                 value = self._converter.decode(self._encode(value), Decoding())
-            return LoadedState(value, text, stored, stored if decoding.is_exact else self._encode(value))
+            before = stored if decoding.is_exact else self._encode(value)
+            objects = {} if before is stored or text is None or before == stored else dict(objects_of(value, before))
+            return LoadedState(value, text, stored, before, objects)
         except (MisfitError, RecursionError) as error:
             problem = f"the stored state of {key!r} cannot be read, since {_describe(error)}"
-            raise ValueError(f"{problem}: {_STORED_FIX}") from None
+            is_null = isinstance(error, MisfitError) and error.problem.startswith("is None,")
+            raise ValueError(f"{problem}: {_NULL_FIX if is_null else _STORED_FIX}") from None
 
     def dump(self, key: str, value: object) -> str:
         """Raises ValueError."""
@@ -72,14 +78,17 @@ class StateJson:
 
     def dump_changed(self, key: str, loaded: LoadedState, on_lost: Callable[[Path], None]) -> str | None:
         """Returns None if the state is unchanged. `on_lost` gets each unknown field that is lost. Raises ValueError."""
-        value, stored_text, stored, before = loaded
+        value, stored_text, stored, before, objects = loaded
         try:
             after = self._encode(value)
             text = _text_of(after)
             # Equal trees may differ, by the order of a dict, or by True in the place of 1.
             if text == stored_text or (after == before and text == _text_of(before)):
                 return None
-            if before is not stored and (merged := with_unknown_fields(stored, before, after, on_lost)) != after:
+            merged = after
+            if objects:
+                merged = FieldMerger(objects | dict(objects_of(value, after)), on_lost).merge(stored, before, after)
+            if merged is not after and merged != after:
                 if self._loads_as(merged, after):
                     after, text = merged, _text_of(merged)
                 else:

@@ -1,51 +1,102 @@
 """Keeps the stored fields that a state's type lacks, as those of a newer release of the program."""
 
 import json
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
-from typing import Any
+from typing import Any, TypeVar
 
 from .converters import EXACT_INTEGERS, SCALARS
 
+_Name = TypeVar("_Name")
 Path = tuple[object, ...]
+Objects = dict[int, object]
+"""The program's object for each dict and list of an encoding, by the `id` of that dict or list."""
 
 
-def with_unknown_fields(stored: Any, before: Any, after: Any, on_lost: Callable[[Path], None], path: Path = ()) -> Any:
-    """Returns the tree `after` with the fields that `stored` has and `before` lacks.
+def objects_of(value: Any, tree: Any) -> Iterator[tuple[int, object]]:
+    """The items of `Objects` for a value and its encoding. It omits the fields of a model that have an alias."""
+    if type(tree) is dict and value is not None:
+        parts = value.values() if isinstance(value, dict) else [getattr(value, name, None) for name in tree]
+        trees = list(tree.values())
+    elif type(tree) is list and isinstance(value, list | tuple):
+        parts, trees = list(value), tree
+    else:
+        return
+    yield id(tree), value
+    for part, part_tree in zip(parts, trees, strict=False):
+        if type(part_tree) not in SCALARS:
+            yield from objects_of(part, part_tree)
 
-    `before` and `after` are the encodings of the state around the handler's call. An item of a list has no identity, so
-    it keeps its fields only if it is unchanged. It may have moved.
+
+class FieldMerger:
+    """Its methods take three trees of one value: the stored one, and the encodings around the handler's call.
+
+    `objects` covers both encodings. So an object keeps its fields if the step moves it within its list or dict.
     """
-    if type(stored) is int and type(after) is float and before == after and abs(stored) > EXACT_INTEGERS:
-        return stored  # pydantic rounds a large integer for a field of the type float
-    if stored == before or not type(stored) is type(before) is type(after):
-        return after
-    if type(after) is list:
-        return _merge_lists(stored, before, after, on_lost, path)
-    if type(after) is not dict:
-        return after
-    merged = after.copy()
-    for name, value in stored.items():
-        if name not in before:
-            merged.setdefault(name, value)
-        elif name in after:
-            merged[name] = with_unknown_fields(value, before[name], after[name], on_lost, (*path, name))
-    return merged
+
+    def __init__(self, objects: Objects, on_lost: Callable[[Path], None]) -> None:
+        self._objects = objects
+        self._on_lost = on_lost
+
+    def merge(self, stored: Any, before: Any, after: Any, path: Path = ()) -> Any:
+        """Returns `after` with the fields that `stored` has and `before` lacks."""
+        if type(stored) is int and type(after) is float and before == after and abs(stored) > EXACT_INTEGERS:
+            return stored  # pydantic rounds a large integer for a field of the type float
+        if stored == before or not type(stored) is type(before) is type(after):
+            return after
+        if type(after) is list:
+            return self._merge_lists(stored, before, after, path)
+        return self._merge_dicts(stored, before, after, path) if type(after) is dict else after
+
+    def _merge_dicts(self, stored: dict[str, Any], before: dict[str, Any], after: dict[str, Any], path: Path) -> Any:
+        """A new object gets the fields of the object that it replaces, since it may be a changed copy."""
+        origins = self._same_objects(before, after)
+        origins |= {name: name for name in (before.keys() & after.keys()).difference(origins, origins.values())}
+        merged = after.copy()
+        for new, old in origins.items():
+            if old in stored:
+                merged[new] = self.merge(stored[old], before[old], after[new], (*path, old))
+        return merged | {name: value for name, value in stored.items() if name not in before and name not in after}
+
+    def _merge_lists(self, stored: list[Any], before: list[Any], after: list[Any], path: Path) -> list[Any]:
+        """A new object gets the fields of a removed item only if the two are equal."""
+        stored = _in_order_of(before, stored)
+        origins = self._same_objects(dict(enumerate(before)), dict(enumerate(after)))
+        removed = sorted(set(range(len(before))).difference(origins.values()))
+        added = [index for index in range(len(after)) if index not in origins]
+        equal = _certain_origins([stored[i] for i in removed], [before[i] for i in removed], [after[i] for i in added])
+        origins |= {added[new]: removed[old] for new, old in equal.items()}
+        if len(origins) < len(after):  # otherwise the step has only removed items
+            for old in set(removed).difference(origins.values()):
+                for field in unknown_fields(stored[old], before[old], (*path, old)):
+                    self._on_lost(field)
+        merged = after.copy()
+        for new, old in origins.items():
+            merged[new] = self.merge(stored[old], before[old], after[new], (*path, old))
+        return merged
+
+    def _same_objects(self, before: dict[_Name, Any], after: dict[_Name, Any]) -> dict[_Name, _Name]:
+        """The former name or position of each object that both encodings have, by its new one."""
+        objects = self._objects
+        former = {id(objects[id(tree)]): name for name, tree in before.items() if id(tree) in objects}
+        present = {name: id(objects[id(tree)]) for name, tree in after.items() if id(tree) in objects}
+        return {name: former[identity] for name, identity in present.items() if identity in former}
 
 
-def _merge_lists(
-    stored: list[Any], before: list[Any], after: list[Any], on_lost: Callable[[Path], None], path: Path
-) -> list[Any]:
-    stored, origins = _in_order_of(before, stored), _origins_of(before, after)
-    if len(origins) < len(after):  # otherwise the step has only removed items
-        for old in set(range(len(before))).difference(origins.values()):
-            for field in unknown_fields(stored[old], before[old], (*path, old)):
-                on_lost(field)
-    merged = after.copy()
-    for new, old in origins.items():
-        merged[new] = with_unknown_fields(stored[old], before[old], after[new], on_lost, (*path, old))
-    return merged
+def _certain_origins(stored: list[Any], before: list[Any], after: list[Any]) -> dict[int, int]:
+    """`_origins_of` without the items that only their unknown fields tell apart, if their number has changed."""
+    origins = _origins_of(before, after)
+    if after[: len(before)] == before:  # the step has appended
+        return origins
+    if len(before) == len(after) and all(before[new] == after[new] for new in origins):  # no item has moved
+        return {new: new for new in origins}
+    old, counts = [json.dumps(item) for item in before], Counter(map(json.dumps, after))
+    forms = defaultdict[str, list[str]](list)
+    for text, item in zip(old, stored, strict=True):
+        forms[text].append(json.dumps(item))
+    ambiguous = {text for text, each in forms.items() if len(each) != counts[text] and len(set(each)) > 1}
+    return {new: index for new, index in origins.items() if old[index] not in ambiguous}
 
 
 def _in_order_of(before: list[Any], stored: list[Any]) -> list[Any]:

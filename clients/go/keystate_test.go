@@ -103,7 +103,8 @@ func TestInvalidSetAlarmFailsAStepThatThenRejects(t *testing.T) {
 		return hedgerow.Reject("no", "")
 	})
 	handlers.OnAlarm = nil
-	expectError(t, errOf(hedgerowtest.NewOfflineKey(t, handlers).Send(nil)), hedgerow.ErrHandlerFailed, "has no OnAlarm")
+	err := errOf(hedgerowtest.NewOfflineKey(t, handlers).Send(nil))
+	expect(t, err, "hedgerow: SetAlarm: the KeyState has no OnAlarm: add one (handler_failed)")
 }
 
 func TestAttachRefusesAnInvalidKeyStateWithoutANode(t *testing.T) {

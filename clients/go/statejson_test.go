@@ -119,10 +119,16 @@ func TestElementOfAListKeepsUnknownFieldsUnlessItChanges(t *testing.T) {
 		{[]element{{1}, {1}}, of(one + "," + again)},
 		{[]element{}, of("")},
 		{[]element{{5}, {2}, {1}}, of(`{"N":5},`+two+","+again) + loss},
-		{[]element{{1}}, of(one) + loss}, // either of two equal elements may have stayed
+		{[]element{{1}, {2}, {1}, {1}}, of(one + "," + two + "," + again + `,{"N":1}`)},
+		// Either of two equal elements may have stayed, and any of three may be new.
+		{[]element{{1}}, of(`{"N":1}`) + loss},
+		{[]element{{1}, {1}, {2}, {1}}, of(`{"N":1},{"N":1},`+two+`,{"N":1}`) + loss},
 	} {
 		expect(t, afterStep(state{}, of(one+","+two+","+again), func(s *state) { s.Lists["secret"] = each.list }), each.want)
 	}
+	const middle = `{"N":1,"x":"b"}`
+	changeEnds := func(s *state) { s.Lists["secret"][0].N, s.Lists["secret"][2].N = 5, 5 }
+	expect(t, afterStep(state{}, of(one+","+middle+","+again), changeEnds), of(`{"N":5},`+middle+`,{"N":5}`)+loss)
 }
 
 func TestNameInAnotherCaseIsNeitherReadNorLost(t *testing.T) {

@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -73,7 +74,7 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 	change, misuse := step.end()
 	switch {
 	case misuse != nil:
-		return nil, nil, misuse
+		return nil, nil, errors.New(misuse.Message) // the sender's error has its own prefix and code
 	case err != nil:
 		return nil, nil, err
 	case ctx.Err() != nil: // the node may not know yet, as when this process closes

@@ -57,18 +57,26 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 // a new one, so it has only the fields of its type.
 func (m *merger) mergeLists(stored, before, after []*node, path string) string {
 	origins := originsOf(before, after)
+	if isChangedInPlace(origins, before, after) {
+		for i := range origins {
+			if origins[i] >= 0 {
+				origins[i] = i
+			}
+		}
+	} else {
+		forgetAmbiguous(origins, stored, before, after)
+	}
 	elements, isKept := make([]string, len(after)), make([]bool, len(before))
-	remaining := map[string]bool{}
 	for i, element := range after {
-		elements[i], remaining[element.text] = element.text, true
+		elements[i] = element.text
 		if origin := origins[i]; origin >= 0 && origin < len(stored) && (element.isObject() || element.isList()) {
 			elements[i], isKept[origin] = stored[origin].text, true
 		}
 	}
 	hasNew := slices.Contains(origins, -1)
 	for i := range stored {
-		// Otherwise the step has certainly removed the element. Of two that look equal, it may have removed the other.
-		if !isKept[i] && (hasNew || remaining[before[i].text]) {
+		// Otherwise the step has certainly removed the element.
+		if !isKept[i] && hasNew {
 			m.noteLost(stored[i], before[i], path)
 		}
 	}
@@ -99,6 +107,47 @@ func originsOf(before, after []*node) []int {
 		}
 	}
 	return origins
+}
+
+// isChangedInPlace reports whether a list has kept its length, and each unchanged element its position.
+func isChangedInPlace(origins []int, before, after []*node) bool {
+	if len(before) != len(after) {
+		return false
+	}
+	for i, origin := range origins {
+		if origin >= 0 && before[i].text != after[i].text {
+			return false
+		}
+	}
+	return true
+}
+
+// forgetAmbiguous sets the origin to -1 for elements that differ only in fields that the type lacks, if the step has changed
+// their number. Any of them may be the removed or the new one. A list that begins with all former elements was appended to.
+func forgetAmbiguous(origins []int, stored, before, after []*node) {
+	isEqual := func(a, b *node) bool { return a.text == b.text }
+	if len(after) >= len(before) && slices.EqualFunc(before, after[:len(before)], isEqual) {
+		return
+	}
+	storedText, differs, growth := map[string]string{}, map[string]bool{}, map[string]int{}
+	for i, element := range stored {
+		known := before[i].text
+		if other, found := storedText[known]; found && other != element.text {
+			differs[known] = true
+		}
+		storedText[known] = element.text
+	}
+	for _, element := range before {
+		growth[element.text]--
+	}
+	for _, element := range after {
+		growth[element.text]++
+	}
+	for i, element := range after {
+		if differs[element.text] && growth[element.text] != 0 {
+			origins[i] = -1
+		}
+	}
 }
 
 // noteLost notes all fields of a stored value that its type lacks.

@@ -174,7 +174,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [
       ...inFolder(
         "simulation",
-        "slow/{cluster,attach,feeds,postgres,schedules,topics}",
+        "slow/{cluster,attach,feeds,postgres,schedules,states,topics}",
         "late-requests",
         "pool",
       ),

@@ -14,6 +14,7 @@ export const FAILED_SEEDS = {
   schedulePauses: [],
   schedules: [],
   spill: [],
+  states: [],
   topicRestarts: [],
   topics: [],
 } satisfies Record<string, number[]>;

@@ -1,4 +1,5 @@
 import { AttachedMember } from "../../../src/client/attach/attached-member.ts";
+import type { MemberSteps } from "../../../src/client/attach/delivery-runner.ts";
 import { HedgerowError, messageOf } from "../../../src/errors.ts";
 import type { Core } from "../../../src/node/core.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
@@ -14,12 +15,16 @@ import { NodeLink } from "./node-link.ts";
 /** Longer than any run. */
 const WAIT_FOR_NODE_MS = 24 * 3_600_000;
 
+/** Returns the handlers of states for a process. */
+export type StepsOf = (process: Pick<ServiceProcess, "node" | "machine">) => MemberSteps;
+
 export interface ServiceProcessOptions {
   readonly cluster: SimulatedCluster;
   readonly node: SimulatedNode;
   readonly name: string;
   readonly messages: MessageWorkload;
   readonly counters: FencedCounters;
+  readonly stepsOf: StepsOf | undefined;
   /** Called when the process may have gained a grant. */
   readonly onRenewed: () => void;
   /** Called if `attach` fails, or the client logs an error. */
@@ -42,7 +47,7 @@ export class ServiceProcess implements Grantee, Host {
   #newest = { attachment: "", sequence: 0n, leaderToken: "" };
 
   constructor(private readonly options: ServiceProcessOptions) {
-    const { cluster, node, name, messages, onRenewed, onError } = options;
+    const { cluster, node, name, messages, stepsOf, onRenewed, onError } = options;
     const prng = cluster.prng.fork();
     const drift = prng.pick([-MAX_DRIFT, MAX_DRIFT, prng.between(-MAX_DRIFT, MAX_DRIFT)]);
     this.#prng = prng;
@@ -61,7 +66,9 @@ export class ServiceProcess implements Grantee, Host {
       runtime: { clock: this.machine, random: prng.fork() },
       logger: { ...silentLogger, error: (text, fields) => onError(`${text} ${fields?.error}`) },
       calls: this.link,
-      handlers: this.hasHandlers ? messages.handlers(() => this) : {},
+      handlers: this.hasHandlers
+        ? { ...messages.handlers(() => this), steps: stepsOf?.(this) }
+        : {},
       process: name,
     });
     this.#run().catch((error: unknown) => onError(messageOf(error)));

@@ -5,7 +5,7 @@ import { isUp, type SimulatedCluster, type SimulatedNode } from "../world/cluste
 import { FencedCounters, type Host } from "./fenced-counters.ts";
 import { GrantChecker, type Grantee } from "./grant-checker.ts";
 import { MessageWorkload } from "./message-workload.ts";
-import { ServiceProcess } from "./service-process.ts";
+import { ServiceProcess, type StepsOf } from "./service-process.ts";
 
 const RESTART_NODES_EVERY_MS = 500;
 
@@ -21,7 +21,10 @@ export class Services {
   readonly #renewed = new Set<ServiceProcess>();
   readonly #embedded = new Map<Core, Grantee & Host>();
 
-  constructor(private readonly cluster: SimulatedCluster) {
+  constructor(
+    private readonly cluster: SimulatedCluster,
+    private readonly stepsOf?: StepsOf,
+  ) {
     this.messages = new MessageWorkload(cluster, this.counters);
     this.grants = new GrantChecker(cluster.scheduler);
     this.#restartFailedNodes();
@@ -39,11 +42,11 @@ export class Services {
   }
 
   start(node: SimulatedNode): ServiceProcess {
-    const { cluster, messages, counters } = this;
+    const { cluster, messages, counters, stepsOf } = this;
     const name = `process ${++this.#started} at ${node.address}`;
     cluster.trace.add(cluster.scheduler.now, `start ${name}`);
     const process: ServiceProcess = new ServiceProcess({
-      ...{ cluster, node, name, messages, counters },
+      ...{ cluster, node, name, messages, counters, stepsOf },
       onRenewed: () => this.#renewed.add(process),
       onError: (message) => this.errors.push(`${name}: ${message}`),
     });

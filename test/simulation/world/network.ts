@@ -28,6 +28,8 @@ export interface NetworkFaults {
 /** Carries messages between processes, in their real encoding. Delays vary, so messages arrive in any order. */
 export class Network {
   readonly faults: NetworkFaults = { minDelayMs: 0.1, maxDelayMs: 2, loss: 0, duplication: 0 };
+  /** Names of the methods whose requests never arrive twice. */
+  readonly neverRepeated = new Set<string>();
   readonly #processes = new Map<Address, Process>();
   readonly #cut = new Set<string>();
 
@@ -136,7 +138,8 @@ export class Network {
           deliver(false);
           // A `noAppend` put has no id by which the leader could recognize a copy. TLS lets no proxy make one.
           const { writes = [] } = init as { writes?: readonly { id?: string }[] };
-          const isUnique = writes.some(({ id }) => id === NO_APPEND_ID);
+          const isUnique =
+            this.neverRepeated.has(method.name) || writes.some(({ id }) => id === NO_APPEND_ID);
           if (this.prng.chance(this.faults.duplication) && !isUnique) deliver(true);
         });
       },

@@ -1,0 +1,132 @@
+/** Each function breaks one rule of states in all simulated nodes or processes, until its result is disposed. */
+import { spyOn } from "bun:test";
+import { isRejected, Rejected } from "../../../src/errors.ts";
+import { Log } from "../../../src/keys/log.ts";
+import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { AlarmFollower } from "../../../src/states/alarms/alarm-follower.ts";
+import { KeySteps } from "../../../src/states/key-steps.ts";
+import { type StoredKey, StoredKeys } from "../../../src/states/stored-keys.ts";
+
+type CommitArguments = Parameters<StoredKeys["commit"]>;
+type Commit = (...given: CommitArguments) => Promise<StoredKey | null>;
+
+/** Replaces each commit of a step. `broken` gets the real one. */
+function changeCommits(
+  broken: (commit: Commit, ...given: CommitArguments) => ReturnType<Commit>,
+): Disposable {
+  const { commit } = StoredKeys.prototype;
+  return spyOn(StoredKeys.prototype, "commit").mockImplementation(function (
+    this: StoredKeys,
+    ...given
+  ) {
+    return broken(commit.bind(this), ...given);
+  });
+}
+
+/** Commits have no fence. Their conditions still work. */
+export function dropFences(): Disposable {
+  return spyOn(StoredKeys.prototype, "fenceOf").mockReturnValue(undefined);
+}
+
+/** Commits have no conditions. Their fence still works. */
+export function dropVersions(): Disposable {
+  return spyOn(StoredKeys.prototype, "conditionsOf").mockReturnValue([]);
+}
+
+/** A step without a commit replies from the cache. */
+export function trustCache(): Disposable {
+  return spyOn(StoredKeys.prototype, "isCurrentAfter").mockResolvedValue(true);
+}
+
+/** An owner replies as soon as it has sent the commit of a state. */
+export function replyBeforeCommit(): Disposable {
+  return changeCommits(async (commit, owned, stored, change, checked) => {
+    const committed = commit(owned, stored, change, checked);
+    if (change.state === undefined) return await committed;
+    committed.catch(() => {}); // nobody waits
+    return stored;
+  });
+}
+
+/** An owner commits the state first, and then the alarm. */
+export function splitCommits(): Disposable {
+  return changeCommits(async (commit, owned, stored, change, checked) => {
+    const { state, alarm } = change;
+    if (state === undefined || alarm === undefined)
+      return await commit(owned, stored, change, checked);
+    const half = await commit(owned, stored, { state });
+    return half && (await commit(owned, half, { alarm }));
+  });
+}
+
+/** An owner writes each new state twice. */
+export function commitStatesTwice(): Disposable {
+  return changeCommits(async (commit, owned, stored, change, checked) => {
+    const { state } = change;
+    const first = await commit(owned, stored, change, checked);
+    return first && state ? ((await commit(owned, first, { state })) ?? first) : first;
+  });
+}
+
+/** An owner takes every tenth commit for a refused one, as it would after a lost response without the write's id. */
+export function denySomeCommits(): Disposable {
+  let commits = 0;
+  return changeCommits(async (commit, ...given) => {
+    const committed = await commit(...given);
+    return ++commits % 10 === 0 ? null : committed;
+  });
+}
+
+/** A watch drops every fifth version. */
+export function skipWatchedVersions(): Disposable {
+  const { watch } = Log.prototype;
+  return spyOn(Log.prototype, "watch").mockImplementation(async function* (this: Log, ...given) {
+    let versions = 0;
+    for await (const entry of watch.apply(this, given)) if (++versions % 5 > 0) yield entry;
+  });
+}
+
+/** Replaces each rejection of a handler. */
+function changeRejections(
+  broken: (rejected: Rejected) => ReturnType<KeyStateRunner<null>["run"]>,
+): Disposable {
+  const { run } = KeyStateRunner.prototype;
+  return spyOn(KeyStateRunner.prototype, "run").mockImplementation(function (
+    this: KeyStateRunner<null>,
+    ...given
+  ) {
+    return run
+      .apply(this, given)
+      .catch((error: unknown) => (isRejected(error) ? broken(error) : Promise.reject(error)));
+  });
+}
+
+/** The state that a handler has changed before its rejection is stored. */
+export function storeRejectedSteps(): Disposable {
+  return changeRejections(async ({ text }) => ({
+    reply: new Uint8Array(),
+    state: JSON.stringify({ writer: text }),
+  }));
+}
+
+/** A rejection loses its text. */
+export function dropRejectionTexts(): Disposable {
+  return changeRejections(({ code }) => Promise.reject(new Rejected(code)));
+}
+
+/** An owner rings at each notice, whatever its own clock shows. */
+export function trustNotices(): Disposable {
+  const { ring } = KeySteps.prototype;
+  return spyOn(KeySteps.prototype, "ring").mockImplementation(function (
+    this: KeySteps,
+    key,
+    timestamp,
+  ) {
+    return ring.call(this, key, timestamp, { force: true });
+  });
+}
+
+/** A leader reads the alarms once, and misses all later ones. */
+export function missNewAlarms(): Disposable {
+  return spyOn(AlarmFollower.prototype, "watch").mockResolvedValue();
+}

@@ -1,0 +1,104 @@
+import type { KeyStep } from "../../../src/api/key-states.ts";
+import { Rejected } from "../../../src/errors.ts";
+import { jsonOf } from "../../../src/portable/message-data.ts";
+import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import { REJECTION_CODE, type StepRun, type StepVerb } from "../../kit/histories/step-history.ts";
+import { workMsOf } from "../attach/message-workload.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import type { Machine } from "../world/machine.ts";
+import type { Prng } from "../world/prng.ts";
+import type { SkewedCluster } from "./skewed-cluster.ts";
+
+export const PREFIX = "games/";
+export const KEYS: readonly string[] = Array.from({ length: 8 }, (_, i) => `${PREFIX}${i}`);
+/** Each attempt of this key's alarm throws. */
+export const DOOMED_KEY = KEYS.at(-1) as string;
+/** The message of each error that a handler throws. */
+export const PLANNED_FAILURE = "a planned failure";
+
+/** Shorter than the longest work, so some attempts outlast it. */
+const ALARM_TIMEOUT_MS = 3_000;
+const ALARM_VERBS: readonly StepVerb[] = ["set", "set", "set", "write", "delete", "throw"];
+/** No step takes longer from the owner's reading of its clock to the handler, or back: two pauses and a commit. */
+const LONGEST_STEP_MS = 35_000;
+
+/** What a message asks for. */
+export interface Order {
+  readonly id: string;
+  readonly verb: StepVerb;
+}
+
+interface State {
+  writer: string;
+}
+
+/** The key's owner, and the machine on which the handler runs. */
+interface Host {
+  readonly node: SimulatedNode;
+  readonly machine: Machine;
+}
+
+/** The handlers of all nodes and processes, with the log of their calls. They ignore their signals. */
+export class LoggingHandlers {
+  /** "settling": handlers take no time, and an alarm sets no further one. */
+  phase: "random" | "settling" = "random";
+  readonly #runs: { readonly run: StepRun; readonly owner: SimulatedNode }[] = [];
+  readonly #prng: Prng;
+
+  constructor(private readonly cluster: SkewedCluster) {
+    this.#prng = cluster.prng.fork();
+  }
+
+  /** A wall clock that is set back around a step may make its ring seem early, and its new alarm really so. Both are excused. */
+  get runs(): StepRun[] {
+    return this.#runs.map(({ run, owner }) => {
+      const { at, wallAt = at, delayMs = 0 } = run;
+      const backMs = this.cluster.setBackMs(owner, at - LONGEST_STEP_MS, at + LONGEST_STEP_MS);
+      return { ...run, wallAt: wallAt + backMs, delayMs: delayMs - 2 * backMs };
+    });
+  }
+
+  /** `host` is called at each step. */
+  runnerAt(host: () => Host): KeyStateRunner<null> {
+    const handlers = {
+      initial: { writer: "" },
+      alarmTimeoutMs: ALARM_TIMEOUT_MS,
+      onMessage: (state: State, data: Uint8Array, step: KeyStep<null>) => {
+        const { id, verb } = jsonOf(data) as Order;
+        return this.#run(host(), state, step, verb, id);
+      },
+      onAlarm: (state: State, step: KeyStep<null>) =>
+        this.#run(host(), state, step, this.#alarmVerb(step.key)),
+    };
+    return new KeyStateRunner("keyStates", { [PREFIX]: handlers }, () => null);
+  }
+
+  #alarmVerb(key: string): StepVerb {
+    if (key === DOOMED_KEY) return "throw";
+    return this.phase === "settling" ? "write" : this.#prng.pick(ALARM_VERBS);
+  }
+
+  async #run(
+    { node, machine }: Host,
+    state: State,
+    step: KeyStep<null>,
+    verb: StepVerb,
+    message?: string,
+  ): Promise<string> {
+    const prng = this.#prng;
+    const id = `run-${this.#runs.length}`;
+    const delayMs = prng.pick([0, prng.int(500), prng.int(2_000), prng.int(12_000)]);
+    const times = { at: this.cluster.scheduler.now, wallAt: node.machine.wallMicros() / 1e3 };
+    const run = { id, key: step.key, message, saw: state.writer, verb, delayMs, ...times };
+    this.#runs.push({ run, owner: node });
+    if (verb !== "read") state.writer = id;
+    if (verb === "set" || verb === "reject" || verb === "throw") step.setAlarm(delayMs);
+    if (verb === "cancel") step.cancelAlarm();
+    if (verb === "delete") step.delete();
+    if (this.phase === "random" && prng.chance(0.5)) await sleep(machine, workMsOf(prng));
+    if (verb === "reject") throw new Rejected(REJECTION_CODE, id);
+    if (verb === "throw") throw new Error(PLANNED_FAILURE);
+    return id;
+  }
+}

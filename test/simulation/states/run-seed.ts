@@ -1,0 +1,198 @@
+import { OwnerService } from "../../../src/gen/hedgerow/v1/owners_pb.ts";
+import type { Core } from "../../../src/node/core.ts";
+import type { ListedAlarm } from "../../../src/states/alarms/alarm-admin.ts";
+import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import { stepViolations } from "../../kit/histories/step-checks.ts";
+import type { KeyEnd, StepHistory } from "../../kit/histories/step-history.ts";
+import { SHARDS } from "../attach/grant-checker.ts";
+import { injectProcessFaults } from "../attach/process-faults.ts";
+import { RECOVERY_MS } from "../attach/progress-checker.ts";
+import { Services } from "../attach/services.ts";
+import { CommitChecker } from "../world/checkers.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { injectFaults } from "../world/faults.ts";
+import { Tempo } from "../world/tempo.ts";
+import { injectOwnerFaults } from "./faults.ts";
+import { KEYS, LoggingHandlers, PLANNED_FAILURE, PREFIX } from "./handlers.ts";
+import { SkewedCluster } from "./skewed-cluster.ts";
+import { StateTable, writerOf } from "./state-table.ts";
+import { StateWatchers } from "./watchers.ts";
+import { StepWorkload } from "./workload.ts";
+
+const LEASE_MS = 2_000;
+const FAULTS_MS = 25_000;
+/** The trimming begins a minute after the first steps, and reads again every 10 s. */
+const UNTIL_TRIMMING_MS = 72_000;
+/** Mean pauses of one caller. */
+const PAUSE_MS = { busy: 200, calm: 1_500 } as const;
+/** Longer than each call's default timeout. */
+const CALL_MS = 60_000;
+/** In the end all wall clocks jump ahead again and again, so alarms need not wait for their retries or for a wrong time. */
+const FAST_FORWARD = { jumpMs: 3_600_000, everyMs: 1_200, maxJumps: 60 } as const;
+
+export interface StateRun {
+  readonly seed: number;
+  readonly violations: readonly string[];
+  readonly history: StepHistory;
+  /** The number of faults of each kind. */
+  readonly faults: ReadonlyMap<string, number>;
+  /** Versions that watchers have got, that they have skipped, and that the leader has trimmed. */
+  readonly versions: Readonly<Record<"seen" | "skipped" | "trimmed", number>>;
+}
+
+/**
+ * Runs keys with a state on three nodes: with faults, and then without. In odd seeds the nodes run the handlers
+ * themselves. In even seeds attached processes do, but in every fourth seed not at the second and the fourth node. In
+ * every third seed the faults begin with the trimming, and two watchers are over a minute late.
+ */
+export function runStateSeed(seed: number, faultsMs = FAULTS_MS): StateRun {
+  const world = new StateWorld(seed);
+  const { cluster, workload, watchers, table, handlers, services } = world;
+  const { scheduler } = cluster;
+  if (seed % 3 === 0) {
+    workload.start(UNTIL_TRIMMING_MS, PAUSE_MS.calm);
+    watchers.delaySome(UNTIL_TRIMMING_MS + 5_000);
+    scheduler.runUntil(cluster.prng.between(0.9, 1) * UNTIL_TRIMMING_MS);
+  }
+  const untilMs = scheduler.now + faultsMs;
+  workload.start(untilMs, PAUSE_MS.busy);
+  const tempo = new HalfTempo(scheduler, cluster.prng.fork(), 0);
+  const faults = [
+    injectFaults(cluster, untilMs, tempo, true),
+    injectOwnerFaults(cluster, untilMs),
+    injectProcessFaults(cluster, services, untilMs, tempo),
+  ];
+  scheduler.runUntil(untilMs);
+
+  world.recover();
+  const unanswered = world.await(workload.sendToEach(world.core));
+  world.ringAllAlarms();
+  scheduler.runUntilDone(scheduler.now + RECOVERY_MS, () => watchers.behind().length === 0);
+  const { messages } = workload;
+  const history = { ends: world.readEnds(), runs: handlers.runs, messages, commits: table.commits };
+  const violations = [
+    ...stepViolations(history),
+    ...[table, watchers, workload, world.observer].flatMap((checker) => checker.violations),
+    ...watchers.behind(),
+    ...unanswered.map(({ key, code }) => `after the faults a message to ${key} ended with ${code}`),
+    ...services.errors.filter((error) => !error.includes(PLANNED_FAILURE)),
+  ];
+  return {
+    ...{ seed, violations, history },
+    faults: new Map(faults.flatMap((counts) => [...counts])),
+    versions: { ...watchers.counts, trimmed: table.trimmed },
+  };
+}
+
+/** Three sources of faults act at once. At their own pace they would let few steps through. */
+class HalfTempo extends Tempo {
+  override pause(ms: number): number {
+    return 2 * ms;
+  }
+}
+
+/** The cluster of one seed, with its services and their users. */
+class StateWorld {
+  readonly observer = new CommitChecker();
+  readonly cluster: SkewedCluster;
+  readonly handlers: LoggingHandlers;
+  readonly services: Services;
+  readonly table: StateTable;
+  readonly workload: StepWorkload;
+  readonly watchers: StateWatchers;
+
+  constructor(seed: number) {
+    const attach = (address: string) =>
+      seed % 2 === 0 && (seed % 4 > 0 || !/\.[24]:/.test(address));
+    const cluster = new SkewedCluster(seed, {
+      ...{ nodes: 0, leaseMs: LEASE_MS, generations: true, drift: true },
+      ...{ observer: this.observer, attach },
+      configure: (address) => ({
+        sharding: { shards: SHARDS, placement: "rendezvous" },
+        statePrefixes: [PREFIX],
+        stepRunner: attach(address)
+          ? undefined
+          : this.handlers.runnerAt(() => this.#hostAt(address)),
+      }),
+    });
+    // The promises assume that no proxy delivers a message twice.
+    cluster.network.neverRepeated.add(OwnerService.method.deliverToOwner.name);
+    this.cluster = cluster;
+    this.handlers = new LoggingHandlers(cluster);
+    this.services = new Services(cluster, (process) => this.handlers.runnerAt(() => process));
+    this.table = new StateTable(cluster);
+    this.workload = new StepWorkload(cluster);
+    for (const number of [1, 2, 3]) cluster.add(`10.0.0.${number}:8080`);
+    this.watchers = new StateWatchers(cluster, this.table);
+    this.#startServices();
+  }
+
+  /** The node of the last calls. */
+  get core(): Core {
+    return (this.cluster.nodes[0] as SimulatedNode).core;
+  }
+
+  /** Ends the faults, and gives the cluster its time to recover. */
+  recover(): void {
+    const { scheduler } = this.cluster;
+    this.cluster.heal();
+    this.handlers.phase = "settling";
+    scheduler.runUntil(scheduler.now + 1); // the last processes restart
+    this.#startServices();
+    scheduler.runUntil(scheduler.now + RECOVERY_MS);
+  }
+
+  /** Passes time until no alarm is pending, or for a limited time. */
+  ringAllAlarms(): void {
+    const { cluster } = this;
+    const { jumpMs, everyMs, maxJumps } = FAST_FORWARD;
+    for (let i = 0; i < maxJumps && this.#listAlarms().some(({ at }) => at !== null); i++) {
+      for (const { machine } of cluster.nodes) cluster.jump(machine, jumpMs);
+      cluster.scheduler.runUntil(cluster.scheduler.now + everyMs);
+    }
+  }
+
+  readEnds(): KeyEnd[] {
+    const alarms = this.#listAlarms();
+    return KEYS.map((key) => {
+      const [state] = this.await(this.core.log.get(key));
+      const { phase = "none" } = alarms.find((alarm) => alarm.key === key) ?? {};
+      return {
+        key,
+        writer: writerOf(state?.value ?? ""),
+        alarm: phase === "late" ? "pending" : phase,
+      };
+    });
+  }
+
+  /** Passes time until the call ends. Returns its value, or throws its error. */
+  await<T>(call: Promise<T>): T {
+    const { scheduler } = this.cluster;
+    const results: PromiseSettledResult<T>[] = [];
+    void Promise.allSettled([call]).then((settled) => results.push(...settled));
+    scheduler.runUntilDone(scheduler.now + CALL_MS, () => results.length > 0);
+    const [result] = results;
+    if (result?.status === "fulfilled") return result.value;
+    throw result?.reason ?? new Error(`a call has not ended within ${CALL_MS} ms`);
+  }
+
+  #listAlarms(): ListedAlarm[] {
+    const query = { prefix: PREFIX, after: "", phases: [], limit: 0 };
+    return this.await((this.core.alarms as Alarms).admin.list(query, {})).alarms;
+  }
+
+  /** Leaves each node with `--attach` with at least one process, and only with processes that have handlers. */
+  #startServices(): void {
+    const { cluster, services } = this;
+    for (const node of cluster.nodes.filter(({ core }) => core.attachServer !== null)) {
+      const beside = () => services.processes.filter((process) => process.node === node);
+      while (!beside().some(({ hasHandlers }) => hasHandlers)) services.start(node);
+      for (const process of beside()) if (!process.hasHandlers) process.crash();
+    }
+  }
+
+  #hostAt(address: string) {
+    const node = this.cluster.nodes.find((each) => each.address === address) as SimulatedNode;
+    return { node, machine: node.machine };
+  }
+}

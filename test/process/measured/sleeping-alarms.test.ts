@@ -52,14 +52,25 @@ async function startWithAlarms(count: number): Promise<Bed> {
   return { server, games, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }
 
-/** The statements during IDLE_MS, as PostgreSQL counts them: all, and those on the tables of keys. */
-async function countIdleQueries({ server }: Bed): Promise<{ all: number; ofLog: number }> {
+async function countStoreCalls({ cluster }: StateCluster): Promise<number> {
+  const read = async ({ url }: Node): Promise<string> => (await fetch(`${url}/metrics`)).text();
+  const metrics = (await Promise.all(cluster.nodes.map(read))).join("\n");
+  const samples = metrics.matchAll(/^hedgerow_store_calls_total\{.*\} (\d+)$/gm);
+  return samples.reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+/**
+ * Counts during IDLE_MS the nodes' calls to the store, and PostgreSQL's statements on the tables of keys. Its other
+ * statements include checks of idle connections, whose number depends on the phases of a node's timers.
+ */
+async function countIdleQueries({ server, games }: Bed): Promise<{ all: number; ofLog: number }> {
+  const before = await countStoreCalls(games);
   await server.sql("SELECT pg_stat_statements_reset()");
   await Bun.sleep(IDLE_MS);
   const [row] = await server.sql(
-    "SELECT sum(calls) AS all, sum(calls) FILTER (WHERE query LIKE '%logtable%') AS log FROM pg_stat_statements",
+    "SELECT sum(calls) FROM pg_stat_statements WHERE query LIKE '%logtable%'",
   );
-  return { all: Number(row?.all), ofLog: Number(row?.log) };
+  return { all: (await countStoreCalls(games)) - before, ofLog: Number(row?.sum) };
 }
 
 async function checkIdleQueries(): Promise<void> {
@@ -69,9 +80,9 @@ async function checkIdleQueries(): Promise<void> {
   const [control, counted] = await Promise.all([countIdleQueries(single), countIdleQueries(many)]);
   console.log(
     `queries in ${IDLE_MS / 1e3} s: ${counted.all} with ${MANY} alarms, and ${control.all} with one; ` +
-      `of these ${counted.ofLog} and ${control.ofLog} on the tables of keys`,
+      `statements on the tables of keys: ${counted.ofLog} and ${control.ofLog}`,
   );
-  expect(control.ofLog).toBeGreaterThan(0);
+  expect(Math.min(control.all, control.ofLog)).toBeGreaterThan(0);
   expect(counted.ofLog).toBeLessThanOrEqual(control.ofLog + EDGE_QUERIES.ofLog);
   expect(counted.all).toBeLessThanOrEqual(control.all + EDGE_QUERIES.all);
 }

@@ -2,9 +2,11 @@
 import { expect } from "bun:test";
 import { GAMES, SHARDS } from "../../../bench/state-cluster.ts";
 import { Hedgerow, keyState, silentLogger } from "../../../src/index.ts";
+import { TRIM_PROGRESS_KEY } from "../../../src/keys/expiry/trim-progress.ts";
 import { memoryNetwork } from "../../../src/peers/memory-network.ts";
 import { hashOf } from "../../kit/postgres/released-tables.ts";
 import type { PostgresServer } from "../../kit/postgres/server.ts";
+import { until } from "../../kit/wait.ts";
 
 const DAY_MS = 86_400_000;
 const KEY_DIGITS = 7;
@@ -17,14 +19,14 @@ export function gameAt(number: number): string {
 const FIRST_ROWS = `(SELECT * FROM logtable WHERE key LIKE '%${gameAt(0)}')`;
 
 /** Creates the tables and the prefix, and runs the step that sets the first game's alarm. */
-async function storeFirstGame(store: string): Promise<void> {
+async function storeFirstGame(server: PostgresServer): Promise<void> {
   const games = keyState({
     initial: { player: "x", turns: 0, notes: [] },
     onMessage: (_game, _data, step) => step.setAlarm(DAY_MS),
     onAlarm() {},
   });
   await using node = await Hedgerow.start({
-    store,
+    store: server.url,
     network: memoryNetwork(),
     address: "127.0.0.1:8080",
     shards: SHARDS,
@@ -32,9 +34,12 @@ async function storeFirstGame(store: string): Promise<void> {
     logger: silentLogger,
   });
   await node.sendToOwner(gameAt(0), "", { timeoutMs: 60_000 });
+  const hasProgress = async (): Promise<boolean> =>
+    (await server.sql("SELECT FROM logtable WHERE key = $1", [TRIM_PROGRESS_KEY])).length > 0;
+  await until("the leader has stored the trimming's progress", hasProgress);
 }
 
-/** Copies the first game's rows. The copies are older, so the trimming has passed them, as it has for any sleeping alarm. */
+/** Copies the first game's rows, with older timestamps. */
 async function copyFirstGame(server: PostgresServer, count: number): Promise<void> {
   const copies = `(SELECT replace(key, '${gameAt(0)}', '${GAMES}' || lpad(n::text, ${KEY_DIGITS}, '0')) AS key,
       left(id, 18) || upper(lpad(to_hex(n), 8, '0')) AS id,
@@ -51,9 +56,15 @@ async function copyFirstGame(server: PostgresServer, count: number): Promise<voi
       `INSERT INTO logtable_keys SELECT ${hashOf("key")}, key, timestamp, id, expected FROM ${copies}`,
     ),
   ]);
-  // Otherwise the server would do this during the measurement.
-  await server.sql("VACUUM ANALYZE");
-  await server.sql("CHECKPOINT");
+}
+
+/** Moves the trimming past all games, where it is a minute after their steps. */
+async function markTrimmed(server: PostgresServer): Promise<void> {
+  const end = `(SELECT max(timestamp) FROM ${FIRST_ROWS} AS first)`;
+  await server.sql(
+    `UPDATE logtable SET value = regexp_replace(value, '("limit"|"trimmed"):[0-9]+', '\\1:' || ${end}, 'g') WHERE key = $1`,
+    [TRIM_PROGRESS_KEY],
+  );
 }
 
 /** All columns of a game's rows in both tables, with 0 in place of each digit of a number, a hash or an id. */
@@ -69,8 +80,12 @@ async function shapeOf(server: PostgresServer, key: string): Promise<unknown[]> 
 
 /** Stores the games from 0 to `count - 1`, each with its state and its alarm. Call it before any node starts. */
 export async function storeSleepingAlarms(server: PostgresServer, count: number): Promise<void> {
-  await storeFirstGame(server.url);
+  await storeFirstGame(server);
+  await markTrimmed(server);
   await copyFirstGame(server, count);
+  // Otherwise the server would do this during the measurement.
+  await server.sql("VACUUM ANALYZE");
+  await server.sql("CHECKPOINT");
   const written = await shapeOf(server, gameAt(0));
   expect(written).toHaveLength(2);
   expect(await shapeOf(server, gameAt(count - 1))).toEqual(written);

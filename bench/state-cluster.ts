@@ -17,8 +17,6 @@ import { killProcess, repository, track, waitUntil } from "./processes.ts";
 
 export const GAMES = "games/";
 export const SHARDS = 251;
-/** Empty: the nodes' default. */
-const LEASE = "";
 /** Limit of waits and calls whose duration is not measured. */
 const PATIENCE_MS = 60_000;
 /** Each of three nodes owns some of this many keys, but for a chance of 1 in 10^10. */
@@ -37,6 +35,8 @@ export interface StateClusterOptions {
   readonly store: string;
   /** `recipe`: a plain handler keeps and stores the games, and the nodes have no state prefix. */
   readonly handlers: "steps" | "recipe";
+  /** Default: that of the nodes. */
+  readonly lease?: string;
 }
 
 export class StateCluster implements AsyncDisposable {
@@ -52,14 +52,13 @@ export class StateCluster implements AsyncDisposable {
   }
 
   /** Resolves when each service owns keys. */
-  static async start({ binary, store, handlers }: StateClusterOptions): Promise<StateCluster> {
+  static async start(options: StateClusterOptions): Promise<StateCluster> {
+    const { binary, store, handlers, lease = "" } = options;
     const program = await buildService(repository);
     const flags = ["--store", store, "--attach", "--shards", `${SHARDS}`];
     if (handlers === "steps") flags.push("--state-prefix", GAMES);
     await using stack = new AsyncDisposableStack();
-    const started = stack.use(
-      new StateCluster(await Cluster.start({ binary, flags, lease: LEASE })),
-    );
+    const started = stack.use(new StateCluster(await Cluster.start({ binary, flags, lease })));
     process.once("exit", started.#killNodes);
     await started.cluster.settled();
     for (const { url } of started.cluster.nodes) started.#startService([...program, handlers, url]);

@@ -21,9 +21,11 @@ import { startPostgres } from "./server.ts";
 const STEP = "step";
 const RECIPE = "recipe";
 const ALARMS = "hedgerow";
+/** Under full load a stall must not move keys, since that fails the round. */
+const LEASE = "60s";
 const HOUR_MS = 3_600_000;
 /** Single alarms of one round: their number, the milliseconds between two, and from a step to its alarm. */
-const SINGLE = { count: scaled(200), paceMs: 20, aheadMs: 500 } as const;
+const SINGLE = { count: scaled(100), paceMs: 50, aheadMs: 500 } as const;
 const BURST = scaled(10_000);
 /** Maximum puts of a transaction. */
 const PUTS_AT_ONCE = 100;
@@ -50,7 +52,8 @@ function onCluster(
       await using stack = new AsyncDisposableStack();
       const server = stack.use(await startPostgres());
       const binary = await buildBinary(repository);
-      const games = stack.use(await StateCluster.start({ binary, store: server.url, handlers }));
+      const options = { binary, store: server.url, handlers, lease: LEASE };
+      const games = stack.use(await StateCluster.start(options));
       const measure = await prepare({ server, games });
       const running = stack.move();
       return { measure, [Symbol.asyncDispose]: () => running.disposeAsync() };

@@ -786,6 +786,10 @@ declare const ERROR_CODES: {
     readonly handler_failed: {
         readonly http: 500;
     };
+    /** The application's handler has refused the message, which was not done. `rejection` has its code and text. */
+    readonly rejected: {
+        readonly http: 409;
+    };
     /** Too many calls are waiting. Nothing was done. */
     readonly overloaded: {
         readonly http: 503;
@@ -844,13 +848,22 @@ interface ErrorExtras {
     readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords | undefined;
+    /** For `rejected`: the handler's code and text. */
+    readonly rejection?: Rejection | undefined;
+}
+/** A handler's refusal of a message. */
+interface Rejection {
+    /** The handler's own code, such as `not_your_turn`. */
+    readonly code: string;
+    /** The handler's text for people; empty if it gave none. */
+    readonly text: string;
 }
 /** Record indices from `from` up to, but not including, `to`. */
 interface LostRecords {
     readonly from: number;
     readonly to: number;
 }
-/** Hedgerow's only error class. Distinguish errors by `code`, never by message. */
+/** The class of all errors of Hedgerow's calls. Distinguish errors by `code`, never by message. */
 declare class HedgerowError extends Error {
     readonly code: ErrorCode;
     readonly name = "HedgerowError";
@@ -859,6 +872,7 @@ declare class HedgerowError extends Error {
     readonly current: string | undefined;
     readonly key: string | undefined;
     readonly lost: LostRecords | undefined;
+    readonly rejection?: Rejection | undefined;
     constructor(code: ErrorCode, message: string, extras?: ErrorExtras);
     /**
      * Whether `error` is a HedgerowError with one of `codes`. Without `codes`, any code counts.
@@ -876,6 +890,22 @@ declare class HedgerowError extends Error {
      * await node.send("hello").catch((error) => console.log(HedgerowError.from(error).code));
      */
     static from(error: unknown): HedgerowError;
+}
+/**
+ * Throw this in `onKey`, `onSend` or a state's `onMessage` to refuse the message. The sender gets a HedgerowError with
+ * the code `rejected`, whose `rejection` has this `code` and `text`. Logs and alerts do not count it as a failure.
+ *
+ * `code` has 1 to 64 letters, digits, `_`, `-` and `.`; another one throws `invalid_argument`. `text` is cut to 500
+ * characters.
+ *
+ * @example
+ * throw new Rejected("not_your_turn", "wait for the other player");
+ */
+declare class Rejected extends Error implements Rejection {
+    readonly name = "Rejected";
+    readonly code: string;
+    readonly text: string;
+    constructor(code: string, text?: string);
 }
 
 interface WatchOptions {
@@ -963,7 +993,7 @@ interface ScheduledRun {
 }
 type ScheduledJob = (run: ScheduledRun) => unknown;
 interface ScheduleOptions {
-    /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default: the zone of the process. */
+    /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the process's zone. */
     readonly timeZone?: string | undefined;
     /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
     readonly attempts?: number | undefined;
@@ -1171,8 +1201,9 @@ interface Cluster extends AsyncDisposable {
     /**
      * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages show
      * one snapshot, except that `noAppend` keys have their newest value, and purged keys are left out. Throws `expired`
-     * if versions of the snapshot may have been deleted, which with `keepVersions` or `keepAge` happens after 50 s.
-     * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
+     * if versions of the snapshot may have been deleted, which with `keepVersions` or `keepAge` happens after 50 s, and
+     * under a state prefix after a minute. Throws `not_supported` on a PostgreSQL table that still needs
+     * `hedgerow schema apply`.
      *
      * @example
      * let pageToken: string | null = "";
@@ -1190,7 +1221,8 @@ interface Cluster extends AsyncDisposable {
      * `get(key, { limit: 1 })`, or "" if the key has none.
      *
      * Each `noAppend` put counts as a new version, but the watch may skip a value that was already replaced. Versions
-     * that another cluster or program wrote arrive within the sync interval, maximum 30 s.
+     * that another cluster or program wrote arrive within the sync interval, maximum 30 s. Under a state prefix a
+     * watch that is a minute late skips the trimmed versions, also `fromId`, and continues with those that are left.
      *
      * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
      * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
@@ -1345,6 +1377,9 @@ interface Cluster extends AsyncDisposable {
      * schedule uses a lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The
      * returned function ends the schedule on this node, as stopping the node would. A second declaration of a name on one
      * node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
+     *
+     * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
+     * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
      *
      * @example
      * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
@@ -1583,7 +1618,7 @@ interface ClusterMember extends Cluster, Pick<KeyOwners, "owned" | "observeOwned
 
 /** A reply of at most 4 MiB. A handler that returns nothing gives an empty reply. */
 type HandlerReply = Bytes | undefined | void;
-/** Handles one message and returns the reply. If it throws, the sender gets `handler_failed`. */
+/** Handles one message and returns the reply. If it throws, the sender gets `handler_failed`, or `rejected` after `Rejected`. */
 type Handler<Context = HandlerContext> = (data: Uint8Array, context: Context) => HandlerReply | Promise<HandlerReply>;
 /** The context of `onBroadcast`, and the common part of all handlers' contexts. */
 interface HandlerContext<Node = ClusterMember> extends MessageContext {
@@ -1622,6 +1657,72 @@ declare function textOf(data: Bytes): string;
  * const { total } = jsonOf<{ total: number }>(await cluster.send(JSON.stringify({ add: 1 })));
  */
 declare function jsonOf<T = unknown>(data: Bytes): T;
+
+/** The handlers of states, by the prefix of their keys. */
+type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Node>>>;
+/**
+ * The handlers for the keys under one prefix. Each key has one state and one alarm. A handler changes `state` in place.
+ * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
+ */
+interface KeyState<State extends object, Node = ClusterMember> {
+    /** The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. */
+    readonly initial: State;
+    /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
+    readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node>) => HandlerReply | Promise<HandlerReply>;
+    /** Handles the key's alarm, at least once. After a throw it runs again, up to 10 attempts in all. */
+    readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
+    /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
+    readonly alarmTimeoutMs?: number | undefined;
+}
+/** One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. */
+interface KeyStep<Node = ClusterMember> {
+    readonly key: string;
+    /** Number of the attempt of this message or alarm, from 1. */
+    readonly attempt: number;
+    /** Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. */
+    readonly signal: AbortSignal;
+    /** Time of the alarm that was pending when the step began; null if there was none, and in `onAlarm`. */
+    readonly alarmTime: Date | null;
+    /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
+    readonly node: Node;
+    /**
+     * Calls `onAlarm` in `delayMs` milliseconds, in place of a pending alarm. Throws `invalid_argument` without `onAlarm`.
+     *
+     * @example
+     * step.setAlarm(20_000);
+     */
+    setAlarm(delayMs: number): void;
+    /**
+     * Removes the key's alarm.
+     *
+     * @example
+     * step.cancelAlarm();
+     */
+    cancelAlarm(): void;
+    /**
+     * Deletes the key's state and alarm. The next message begins with the initial state.
+     *
+     * @example
+     * step.delete();
+     */
+    delete(): void;
+}
+
+/**
+ * Declares the handlers for the keys under a prefix, for the option `keyStates`. It returns its argument, and only infers
+ * the type of the state from `initial`. Name the type, as in `keyState<Game>`, if a field starts as null or empty.
+ *
+ * @example
+ * const counters = keyState({
+ *   initial: { count: 0 },
+ *   onMessage(counter, _data, step) {
+ *     step.setAlarm(60_000);
+ *     return String(++counter.count);
+ *   },
+ *   onAlarm: (_counter, step) => step.delete(),
+ * });
+ */
+declare function keyState<State extends object, Node = ClusterMember>(handlers: KeyState<State, Node>): KeyState<State, Node>;
 
 /** The four tiers of records, in the order in which they are filled. */
 declare const TIERS: readonly ["localMemory", "localDisk", "remoteMemory", "remoteDisk"];
@@ -2293,6 +2394,12 @@ interface HedgerowOptions {
      */
     readonly placement?: PlacementName | undefined;
     /**
+     * Prefixes whose keys have a state and an alarm, and keep their older versions only for a minute. The cluster stores
+     * them until `hedgerow states remove`. Needs `shards`. The start fails with `conflict` if a new prefix has keys
+     * already, and with `invalid_argument` if it overlaps another.
+     */
+    readonly statePrefixes?: readonly string[] | undefined;
+    /**
      * Sends HTTP requests to the owner of their key. Clients connect to `listen` of any node, and the owner's
      * application gets the request at `to`. Addresses are `host:port`. Without a host, `listen` uses all interfaces, and
      * `to` this machine. Needs `shards`.
@@ -2354,6 +2461,12 @@ interface HedgerowOptions {
      * has ended, even if its sender has left.
      */
     readonly onKey?: Handler<KeyContext<HedgerowNode>> | undefined;
+    /**
+     * Handlers for keys with a state and an alarm, by the prefix of their keys, as in `{ "games/": keyState(…) }`. The node
+     * adds these prefixes as `statePrefixes` does, and their keys never reach `onKey`. The same on all nodes that own keys.
+     * Needs `shards`.
+     */
+    readonly keyStates?: KeyStates<HedgerowNode> | undefined;
     /** Called once per change, also when the lease expires and when the node stops. */
     readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
     readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
@@ -2522,5 +2635,5 @@ declare class ShardError extends Error {
     constructor(code: ShardErrorCode, message: string);
 }
 
-export { Hedgerow, HedgerowError, ShardError, Sharder, jsonOf, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export { Hedgerow, HedgerowError, Rejected, ShardError, Sharder, jsonOf, keyState, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

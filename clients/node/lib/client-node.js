@@ -136,6 +136,7 @@ var ERROR_CODES = {
   not_supported: { connect: Code.Unimplemented, http: 501 },
   no_handler: { connect: Code.Unimplemented, http: 501 },
   handler_failed: { connect: Code.Internal, http: 500 },
+  rejected: { connect: Code.FailedPrecondition, http: 409 },
   overloaded: { connect: Code.ResourceExhausted, http: 503 },
   stopped: { connect: Code.Unavailable, http: 503 },
   other_cluster: { connect: Code.FailedPrecondition, http: 409 },
@@ -154,7 +155,7 @@ class HedgerowError extends Error {
   constructor(code, message, extras = {}) {
     super(message, extras.cause === undefined ? undefined : { cause: extras.cause });
     this.code = code;
-    const { leader, retryDelayMs, current, key, lost } = extras;
+    const { leader, retryDelayMs, current, key, lost, rejection } = extras;
     if (leader !== undefined)
       this.leader = leader;
     if (retryDelayMs !== undefined)
@@ -165,6 +166,8 @@ class HedgerowError extends Error {
       this.key = key;
     if (lost !== undefined)
       this.lost = lost;
+    if (rejection !== undefined)
+      this.rejection = rejection;
   }
   static {
     Object.defineProperty(HedgerowError.prototype, ERROR_BRAND, { value: true });
@@ -182,6 +185,34 @@ class HedgerowError extends Error {
       return error;
     return new HedgerowError("internal", messageOf(error), { cause: error });
   }
+}
+var REJECTED_BRAND = Symbol.for("hedgerow.rejected");
+var REJECTION_CODE = /^[\w.-]{1,64}$/;
+var MAX_REJECTION_CHARACTERS = 500;
+
+class Rejected extends Error {
+  name = "Rejected";
+  code;
+  text;
+  constructor(code, text = "") {
+    if (typeof code !== "string" || !REJECTION_CODE.test(code)) {
+      const fix = 'give 1 to 64 letters, digits, "_", "-" and ".", such as "not_your_turn"';
+      throw usageError(`the code of a rejection is invalid: ${fix}`);
+    }
+    if (typeof text !== "string")
+      throw usageError("the text of a rejection is no string: give a string");
+    const start = text.slice(0, 2 * MAX_REJECTION_CHARACTERS);
+    const cut = [...start].slice(0, MAX_REJECTION_CHARACTERS).join("").toWellFormed();
+    super(cut === "" ? code : `${code}: ${cut}`);
+    this.code = code;
+    this.text = cut;
+  }
+  static {
+    Object.defineProperty(Rejected.prototype, REJECTED_BRAND, { value: true });
+  }
+}
+function isRejected(thrown) {
+  return isError(thrown) && REJECTED_BRAND in thrown;
 }
 function usageError(message) {
   return new HedgerowError("invalid_argument", message);
@@ -428,6 +459,358 @@ function addNode(context, node) {
   return Object.defineProperty(context, "node", { value: node });
 }
 
+// src/api/step-runner.ts
+var DEFAULT_ALARM_TIMEOUT_MS = 30000;
+
+// src/limits.ts
+var MAX_NAME_BYTES = 1024;
+var MAX_KEY_BYTES = 4096;
+var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_ID_BYTES = 128;
+var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
+var MAX_PUBLISH_MESSAGES = 1000;
+var MAX_PUBLISH_BYTES = 1024 * 1024;
+var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
+var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
+function checkName(name, what = "name") {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+function checkKey(key, limits = COMMON_LIMITS) {
+  checkFilled("key", key, limits.keyBytes);
+}
+function checkBytes(what, bytes, maxBytes) {
+  if (bytes.length > maxBytes)
+    throw tooLargeError(what, bytes.length, maxBytes);
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw usageError(`${what} is empty: give one`);
+}
+function exceeds(text, maxBytes) {
+  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
+}
+function checkText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, utf8Length(text), maxBytes);
+  if (!text.isWellFormed()) {
+    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLargeError(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+
+// src/portable/reply-bytes.ts
+var utf8 = new TextEncoder;
+function replyBytesOf(reply) {
+  if (isBytes(reply))
+    return new Uint8Array(reply);
+  if (reply === undefined || typeof reply === "string")
+    return utf8.encode(reply ?? "");
+  const fix = "return a string, a Uint8Array or nothing";
+  throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+}
+
+// src/portable/state-json.ts
+var MAX_STATE_BYTES = 64 * 1024;
+var MAX_PATH_CHARACTERS = 100;
+var MANY_DIGITS = /\d{16}/;
+var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
+var PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
+
+class StateJson {
+  #initial;
+  #kinds;
+  constructor(what, initial) {
+    this.#initial = checkedStateJson(what, initial);
+    const fields = Object.entries(JSON.parse(this.#initial));
+    this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
+  }
+  decode(key, stored) {
+    if (stored === null)
+      return JSON.parse(this.#initial);
+    const fail = (problem, fix = "put a valid state, or delete the key") => stateError("the stored state", key, `${problem}: ${fix}`);
+    const state = parseObject(stored);
+    if (state === null)
+      throw fail("is no JSON object");
+    const rounded = MANY_DIGITS.test(stored) ? roundedInteger(stored, state) : null;
+    if (rounded !== null)
+      throw fail(describe(rounded), "store that number as a string");
+    const changed = this.#changedKind(state);
+    if (changed !== null)
+      throw fail(changed);
+    return this.#missingField(state) === undefined ? state : { ...JSON.parse(this.#initial), ...state };
+  }
+  encodeChanged(key, state, before) {
+    const fail = (problem) => stateError("the new state", key, problem);
+    const json = faithfulJson(state, fail);
+    if (json === before)
+      return;
+    const missing = this.#missingField(state);
+    if (missing !== undefined) {
+      const problem = `lacks the field ${quotePath([missing])}, which would get its initial value`;
+      throw fail(`${problem}: set the field to null, or omit it from the initial state`);
+    }
+    const changed = this.#changedKind(state);
+    if (changed !== null)
+      throw fail(`${changed}: keep the field's kind, or start it as null`);
+    checkSize(state, json, fail);
+    return json;
+  }
+  #missingField(state) {
+    for (const name of this.#kinds.keys()) {
+      if (!Object.hasOwn(state, name) || state[name] === undefined)
+        return name;
+    }
+    return;
+  }
+  #changedKind(state) {
+    for (const [name, initialKind] of this.#kinds) {
+      if (initialKind === "null" || !Object.hasOwn(state, name) || state[name] === null)
+        continue;
+      const kind = kindOf(state[name]);
+      if (kind !== initialKind)
+        return `${describe({ path: [name], kind })}, where the initial state has ${initialKind}`;
+    }
+    return null;
+  }
+}
+function checkedStateJson(what, state) {
+  const fail = (problem) => usageError(`${what} ${problem}`);
+  if (!isObject(state))
+    throw fail(`is ${kindOf(state)}: give an object, such as { count: 0 }`);
+  const json = faithfulJson(state, fail);
+  checkSize(state, json, fail);
+  return json;
+}
+function stateError(what, key, problem) {
+  return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`);
+}
+function parseObject(text) {
+  try {
+    const value = JSON.parse(text);
+    return isObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+function faithfulJson(state, fail) {
+  const misfit = misfitOf(state, []);
+  if (misfit !== null)
+    throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+  return JSON.stringify(state);
+}
+function checkSize(state, json, fail) {
+  if (!exceeds(json, MAX_STATE_BYTES))
+    return;
+  const largest = Object.entries(state).map((field) => ({ name: field[0], length: JSON.stringify(field).length })).reduce((a, b) => b.length > a.length ? b : a);
+  const problem = `is ${utf8Length(json)} bytes, the limit is ${MAX_STATE_BYTES}`;
+  throw fail(`${problem}: shorten its largest field, ${quotePath([largest.name])}`);
+}
+function misfitOf(value, parents) {
+  if (value === null || typeof value === "string" || typeof value === "boolean")
+    return null;
+  if (typeof value === "number")
+    return Number.isFinite(value) ? null : { path: [], kind: String(value) };
+  if (typeof value !== "object")
+    return { path: [], kind: kindOf(value) };
+  if (parents.includes(value))
+    return { path: [], kind: "a cycle" };
+  const isArray = Array.isArray(value);
+  if (!isArray && !isPlain(value))
+    return { path: [], kind: `an instance of ${value.constructor?.name || "a class"}` };
+  parents.push(value);
+  for (const name of isArray ? value.keys() : Object.keys(value)) {
+    const field = value[name];
+    const misfit = field === undefined && !isArray ? null : misfitOf(field, parents);
+    if (misfit !== null)
+      return { ...misfit, path: [String(name), ...misfit.path] };
+  }
+  parents.pop();
+  return null;
+}
+function isPlain(value) {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+function roundedInteger(text, state) {
+  const isRounded = (token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+  const quoted = text.replace(STRING_OR_NUMBER, (token) => isRounded(token) ? '""' : token);
+  const path = quoted === text ? null : firstDifference(state, JSON.parse(quoted));
+  return path && { path, kind: "an integer that JavaScript would round" };
+}
+function firstDifference(first, second) {
+  if (typeof first !== "object" || first === null)
+    return first === second ? null : [];
+  for (const [name, value] of Object.entries(first)) {
+    const path = firstDifference(value, second[name]);
+    if (path !== null)
+      return [name, ...path];
+  }
+  return null;
+}
+function describe({ path, kind }) {
+  return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
+}
+function quotePath(path) {
+  return JSON.stringify(path.join(".").slice(0, MAX_PATH_CHARACTERS));
+}
+
+// src/portable/run-step.ts
+var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
+var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
+var FIELDS = ["initial", "onMessage", "onAlarm", "alarmTimeoutMs"];
+
+class KeyStateRunner {
+  node;
+  #byPrefix;
+  constructor(what, keyStates, node) {
+    this.node = node;
+    this.#byPrefix = checkedKeyStates(what, keyStates);
+  }
+  get prefixes() {
+    return [...this.#byPrefix.keys()];
+  }
+  alarmTimeoutMs(prefix) {
+    return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+  async run(request, context) {
+    const { prefix, data, state: stored } = request;
+    const keyState = this.#byPrefix.get(prefix);
+    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
+      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
+    const { handlers, json } = keyState;
+    const state = json.decode(context.key, stored);
+    const before = JSON.stringify(state);
+    const calls = new StepCalls(keyState.alarmTimeoutMs !== null);
+    const step = addNode(stepOf(request, context, calls), this.node());
+    let returned;
+    try {
+      if (data === null)
+        await handlers.onAlarm?.(state, step);
+      else
+        returned = await handlers.onMessage(state, data, step);
+    } catch (cause) {
+      if (data !== null || !isRejected(cause))
+        throw cause;
+      throw new HedgerowError("handler_failed", cause.message, { cause });
+    } finally {
+      calls.end();
+    }
+    const reply = replyBytesOf(returned);
+    const { change } = calls;
+    if (change.delete)
+      return { reply, delete: true };
+    const needsState = stored === null && change.alarmInMs !== undefined;
+    const changed = json.encodeChanged(context.key, state, needsState ? null : before);
+    return { reply, ...change, ...changed !== undefined && { state: changed } };
+  }
+}
+function checkKeyStates(what, keyStates) {
+  checkedKeyStates(what, keyStates);
+}
+function checkedKeyStates(what, given) {
+  if (!isObject(given) || Symbol.iterator in given) {
+    const kind = isObject(given) ? "a collection" : kindOf(given);
+    throw usageError(`${what} is ${kind}: give an object such as { "games/": keyState(…) }`);
+  }
+  const checked = new Map;
+  for (const [prefix, handlers] of Object.entries(given)) {
+    checkFilled(`${what}: a prefix`, prefix, MAX_KEY_BYTES);
+    for (const other of checked.keys()) {
+      if (!other.startsWith(prefix) && !prefix.startsWith(other))
+        continue;
+      const problem = `the prefixes ${JSON.stringify(other)} and ${JSON.stringify(prefix)} overlap`;
+      throw usageError(`${what}: ${problem}: let neither begin with the other`);
+    }
+    checked.set(prefix, checkedKeyState(`${what}[${JSON.stringify(prefix)}]`, handlers));
+  }
+  return checked;
+}
+function checkedKeyState(what, given) {
+  if (!isObject(given))
+    throw usageError(`${what} is ${kindOf(given)}: give keyState({ initial, onMessage })`);
+  const unknown = Object.keys(given).find((name) => !FIELDS.includes(name));
+  if (unknown !== undefined) {
+    const names = FIELDS.join(", ");
+    throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names}`);
+  }
+  const handlers = given;
+  const { initial, onMessage, onAlarm, alarmTimeoutMs } = handlers;
+  const json = new StateJson(`${what}.initial`, initial);
+  if (typeof onMessage !== "function")
+    throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
+  if (onAlarm === undefined) {
+    if (alarmTimeoutMs === undefined)
+      return { handlers, json, alarmTimeoutMs: null };
+    throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
+  }
+  if (typeof onAlarm !== "function")
+    throw usageError(`${what}.onAlarm is ${kindOf(onAlarm)}: give a function`);
+  const timeoutMs = alarmTimeoutMs === undefined ? DEFAULT_ALARM_TIMEOUT_MS : alarmTimeoutMs;
+  if (typeof timeoutMs !== "number" || !(timeoutMs > 0 && timeoutMs <= MAX_ALARM_TIMEOUT_MS)) {
+    const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
+    throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
+  }
+  return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+}
+function noStepHandlerError(prefix, missing) {
+  const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
+  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+}
+function stepOf({ data, alarmAt }, context, calls) {
+  return {
+    key: context.key,
+    attempt: context.attempt,
+    get signal() {
+      return context.signal;
+    },
+    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
+    setAlarm: (delayMs) => calls.setAlarm(delayMs),
+    cancelAlarm: () => calls.cancelAlarm(),
+    delete: () => calls.delete()
+  };
+}
+
+class StepCalls {
+  handlesAlarm;
+  change = {};
+  #phase = "running";
+  constructor(handlesAlarm) {
+    this.handlesAlarm = handlesAlarm;
+  }
+  setAlarm(delayMs) {
+    this.#checkRunning("setAlarm");
+    if (!this.handlesAlarm)
+      throw usageError("setAlarm: the state has no onAlarm: add one");
+    if (this.change.delete)
+      throw usageError("setAlarm: the step has deleted the key: drop one of the two calls");
+    if (!Number.isFinite(delayMs) || delayMs > MAX_ALARM_DELAY_MS) {
+      const fix = "give a delay, not a time, in milliseconds and of at most 50 years";
+      throw usageError(`setAlarm: the delay is invalid: ${fix}`);
+    }
+    this.change = { alarmInMs: Math.max(0, delayMs) };
+  }
+  cancelAlarm() {
+    this.#checkRunning("cancelAlarm");
+    if (!this.change.delete)
+      this.change = { cancelAlarm: true };
+  }
+  delete() {
+    this.#checkRunning("delete");
+    this.change = { delete: true };
+  }
+  end() {
+    this.#phase = "ended";
+  }
+  #checkRunning(method) {
+    if (this.#phase === "ended")
+      throw usageError(`${method}: the step has ended: call it before the handler returns`);
+  }
+}
+
 // src/runtime/signals.ts
 var NUMBERS = { SIGTERM: 15, SIGINT: 2, SIGHUP: 1 };
 var STOP_SIGNALS = Object.keys(NUMBERS);
@@ -537,6 +920,7 @@ var OPTIONS2 = {
   onSend: CALLBACK_RULE,
   onBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
+  keyStates: ['an object such as { "games/": keyState(…) }', isObject],
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
@@ -554,63 +938,26 @@ function attachOptionsOf(address, options = {}) {
     onSend,
     onBroadcast,
     onKey,
+    keyStates,
     onGap,
     background,
     waitMs,
     signal,
     ...client
   } = options;
+  if (keyStates !== undefined)
+    checkKeyStates("attach: keyStates", keyStates);
   if (background)
     refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
-    handlers: { onSend, onBroadcast, onKey, onGap },
+    handlers: { onSend, onBroadcast, onKey, keyStates, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal }
   };
 }
 
 // src/client/cluster/client-keys.ts
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-
-// src/limits.ts
-var MAX_NAME_BYTES = 1024;
-var MAX_KEY_BYTES = 4096;
-var MAX_VALUE_BYTES = 2 * 1024 * 1024;
-var MAX_ID_BYTES = 128;
-var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
-var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
-var MAX_PUBLISH_MESSAGES = 1000;
-var MAX_PUBLISH_BYTES = 1024 * 1024;
-var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
-var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
-function checkName(name, what = "name") {
-  checkFilled(what, name, MAX_NAME_BYTES);
-}
-function checkKey(key, limits = COMMON_LIMITS) {
-  checkFilled("key", key, limits.keyBytes);
-}
-function checkBytes(what, bytes, maxBytes) {
-  if (bytes.length > maxBytes)
-    throw tooLargeError(what, bytes.length, maxBytes);
-}
-function checkFilled(what, text, maxBytes) {
-  checkText(what, text, maxBytes);
-  if (text === "")
-    throw usageError(`${what} is empty: give one`);
-}
-function exceeds(text, maxBytes) {
-  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
-}
-function checkText(what, text, maxBytes) {
-  if (exceeds(text, maxBytes))
-    throw tooLargeError(what, utf8Length(text), maxBytes);
-  if (!text.isWellFormed()) {
-    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
-  }
-}
-function tooLargeError(what, bytes, maxBytes) {
-  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
-}
 
 // src/runtime/text.ts
 function unquoted(text) {
@@ -1029,7 +1376,7 @@ function copyBytes(what, data) {
 }
 
 // src/api/checks/topics.ts
-var utf8 = new TextEncoder;
+var utf82 = new TextEncoder;
 var LARGE_MESSAGE_FIX = "store it, and publish its key";
 function checkTopic(topic) {
   checkName(topic, "topic");
@@ -1043,7 +1390,7 @@ function checkTopicMessage(topic, data) {
 }
 function checkPublish(topic, data, options) {
   checkArguments("publish", { topic, data }, options, OPTIONS_OF.call);
-  const bytes = typeof data === "string" ? utf8.encode(data) : data;
+  const bytes = typeof data === "string" ? utf82.encode(data) : data;
   checkTopicMessage(topic, bytes);
   return bytes === data ? copyBytes("message", bytes) : bytes;
 }
@@ -1954,7 +2301,7 @@ import {
 // src/gen/hedgerow/v1/hedgerow_pb.ts
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
-var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIogDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBQgoKCF9wcm9ibGVtQgkKB19hdHRhY2giVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJIk0KEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSABCCQoHb3V0Y29tZSJgChVTdHJlYW1Ub0xlYWRlclJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEi8KBG9wZW4YAiABKAsyHy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW5IAEIGCgRwYXJ0IoYBChJTdHJlYW1Ub0xlYWRlck9wZW4SPwoIbWV0YWRhdGEYASADKAsyLS5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW4uTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiJgoWU3RyZWFtVG9MZWFkZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImIKFlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEjAKBG9wZW4YAiABKAsyIC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuSABCBgoEcGFydCKxAQoTU3RyZWFtQnJvYWRjYXN0T3BlbhJACghtZXRhZGF0YRgBIAMoCzIuLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW4uTWV0YWRhdGFFbnRyeRIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJxChdTdHJlYW1Ccm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABItCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZUgAQgkKB291dGNvbWUiLgoNU3RyZWFtRmFpbHVyZRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJiCg5QdWJsaXNoUmVxdWVzdBIrCghtZXNzYWdlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlRvcGljTWVzc2FnZRIRCglwdWJsaXNoZXIYAiABKAkSEAoIc2VxdWVuY2UYAyABKAQiKwoMVG9waWNNZXNzYWdlEg0KBXRvcGljGAEgASgJEgwKBGRhdGEYAiABKAwiEQoPUHVibGlzaFJlc3BvbnNlIjUKEFN1YnNjcmliZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKaGVhcnRiZWF0cxgCIAEoCCIuChFTdWJzY3JpYmVSZXNwb25zZRILCgNnYXAYASABKAgSDAoEZGF0YRgCIAMoDCI2ChBXYXRjaEZlZWRSZXF1ZXN0EiIKA2FkZBgBIAMoCzIVLmhlZGdlcm93LnYxLkZlZWRJdGVtIqkCChFXYXRjaEZlZWRSZXNwb25zZRILCgNpZHMYASADKA0SDgoEZmVlZBgCIAEoCUgAEi4KBm9wZW5lZBgDIAEoCzIcLmhlZGdlcm93LnYxLkZlZWRJdGVtc09wZW5lZEgAEiwKA2xvZxgEIAEoCzIdLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2VIABIyCgZwcmVmaXgYBSABKAsyIC5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlc3BvbnNlSAASLwoFdG9waWMYBiABKAsyHi5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXNwb25zZUgAEisKB2ZhaWx1cmUYByABKAsyGC5oZWRnZXJvdy52MS5GZWVkRmFpbHVyZUgAQgcKBWV2ZW50IhEKD0ZlZWRJdGVtc09wZW5lZCJICgtGZWVkRmFpbHVyZRIPCgdtZXNzYWdlGAEgASgJEigKBmRldGFpbBgCIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIrEBCghGZWVkSXRlbRIKCgJpZBgBIAEoDRIrCgNsb2cYAiABKAsyHC5oZWRnZXJvdy52MS5XYXRjaExvZ1JlcXVlc3RIABIxCgZwcmVmaXgYAyABKAsyHy5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlcXVlc3RIABIuCgV0b3BpYxgEIAEoCzIdLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlcXVlc3RIAEIJCgdyZXF1ZXN0IlUKEUNoYW5nZUZlZWRSZXF1ZXN0EgwKBGZlZWQYASABKAkSIgoDYWRkGAIgAygLMhUuaGVkZ2Vyb3cudjEuRmVlZEl0ZW0SDgoGcmVtb3ZlGAMgAygNIhQKEkNoYW5nZUZlZWRSZXNwb25zZSKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMimgIKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAkSMgoJcGF1c2VkX2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEgAiAEBQgwKCl9wYXVzZWRfYXQi2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIkChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkYKFVBhdXNlU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkcKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCLTAgoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBCIrCglTcGlsbFRpZXISDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBCIuChBTcGlsbFJlYWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEZnJvbRgCIAEoBCIzChFTcGlsbFJlYWRSZXNwb25zZRINCgVmaXJzdBgBIAEoBBIPCgdyZWNvcmRzGAIgAygMIiEKEVNwaWxsQ2xvc2VSZXF1ZXN0EgwKBG5hbWUYASABKAkiFAoSU3BpbGxDbG9zZVJlc3BvbnNlIiEKEVNwaWxsU3RhdHNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPgoSU3BpbGxTdGF0c1Jlc3BvbnNlEigKBnN0b3JlcxgBIAMoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzIjwKEUJhdGNoUmVhZHNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQQoSQmF0Y2hSZWFkc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoV3JpdGVzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoV3JpdGVzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hDbGFpbXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hDbGFpbXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCJrCgtCYXRjaGVkQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHcmVxdWVzdBgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhMKC3RyYWNlcGFyZW50GAQgASgJEhIKCnRyYWNlc3RhdGUYBSABKAkifwoNQmF0Y2hlZFJlc3VsdBINCgVpbmRleBgBIAEoDRISCghyZXNwb25zZRgCIAEoDEgAEioKBWVycm9yGAMgASgLMhkuaGVkZ2Vyb3cudjEuQmF0Y2hlZEVycm9ySAASFAoKc2VuZF9hbG9uZRgEIAEoCEgAQgkKB291dGNvbWUiWQoMQmF0Y2hlZEVycm9yEg4KBnN0YXR1cxgBIAEoDRIPCgdtZXNzYWdlGAIgASgJEigKBmRldGFpbBgDIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIiAKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCSLFAQoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNItABChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMSMAoNdGFza19mYWlsdXJlcxgGIAEoCzIZLmhlZGdlcm93LnYxLlRhc2tGYWlsdXJlcyJZCgxUYXNrRmFpbHVyZXMSDgoGbGVhZGVyGAEgASgEEg0KBW93bmVyGAIgASgEEgwKBGxvY2sYAyABKAQSHAoUbGVhZGVyX2tlZXBzX2ZhaWxpbmcYBCABKAgi3gEKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIqMBCgxQcm9jZXNzUm9sZXMSDQoFbGVhZHMYASABKAgSDAoEb3ducxgCIAEoCBIUCgxoYW5kbGVzX3NlbmQYAyABKAgSGQoRaGFuZGxlc19icm9hZGNhc3QYBCABKAgSEwoLaGFuZGxlc19rZXkYBSABKAgSHAoPaGFzX2xlYWRlcl90YXNrGAYgASgISACIAQFCEgoQX2hhc19sZWFkZXJfdGFzayJQChZXYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIcmVjZWl2ZWQYAiABKAQSEAoIc2VxdWVuY2UYAyABKAQiogEKF1dhdGNoQXR0YWNobWVudFJlc3BvbnNlEikKCmRlbGl2ZXJpZXMYASADKAsyFS5oZWRnZXJvdy52MS5EZWxpdmVyeRIQCghjYW5jZWxlZBgCIAMoBBIqCgdtZW1iZXJzGAMgAygLMhkuaGVkZ2Vyb3cudjEuTWVtYmVyU3RhdHVzEhEKCXJlbmV3X25vdxgEIAEoCBILCgNnYXAYBSABKAgi9QEKCERlbGl2ZXJ5Eg4KBm51bWJlchgBIAEoBBInCgRraW5kGAIgASgOMhkuaGVkZ2Vyb3cudjEuRGVsaXZlcnlLaW5kEgwKBGRhdGEYAyABKAwSCgoCaWQYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIMCgRmcm9tGAYgASgJEhIKCnRpbWVvdXRfbXMYByABKA0SDQoFdG9rZW4YCCABKAkSCwoDa2V5GAkgASgJEg0KBXNoYXJkGAogASgNEg8KB2NhbGxlcnMYCyABKAkSEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCJhCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyK7AQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAlCCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBCp5CgxEZWxpdmVyeUtpbmQSHQoZREVMSVZFUllfS0lORF9VTlNQRUNJRklFRBAAEhYKEkRFTElWRVJZX0tJTkRfU0VORBABEhsKF0RFTElWRVJZX0tJTkRfQlJPQURDQVNUEAISFQoRREVMSVZFUllfS0lORF9LRVkQAzLBIgoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USTAoJQnJvYWRjYXN0Eh0uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVxdWVzdBoeLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlc3BvbnNlMAESXQoOU3RyZWFtVG9MZWFkZXISIi5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlcXVlc3QaIy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlc3BvbnNlKAEwARJgCg9TdHJlYW1Ccm9hZGNhc3QSIy5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2UoATABElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkQKB1B1Ymxpc2gSGy5oZWRnZXJvdy52MS5QdWJsaXNoUmVxdWVzdBocLmhlZGdlcm93LnYxLlB1Ymxpc2hSZXNwb25zZRJMCglTdWJzY3JpYmUSHS5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3Vic2NyaWJlUmVzcG9uc2UwARJMCglXYXRjaEZlZWQSHS5oZWRnZXJvdy52MS5XYXRjaEZlZWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuV2F0Y2hGZWVkUmVzcG9uc2UwARJNCgpDaGFuZ2VGZWVkEh4uaGVkZ2Vyb3cudjEuQ2hhbmdlRmVlZFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DaGFuZ2VGZWVkUmVzcG9uc2USSQoISG9sZExvY2sSHC5oZWRnZXJvdy52MS5Ib2xkTG9ja1JlcXVlc3QaHS5oZWRnZXJvdy52MS5Ib2xkTG9ja1Jlc3BvbnNlMAESWAoNSG9sZFNlbWFwaG9yZRIhLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlc3BvbnNlMAESRwoIS2VlcEhvbGQSHC5oZWRnZXJvdy52MS5LZWVwSG9sZFJlcXVlc3QaHS5oZWRnZXJvdy52MS5LZWVwSG9sZFJlc3BvbnNlElAKC0FjcXVpcmVMb2NrEh8uaGVkZ2Vyb3cudjEuQWNxdWlyZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQWNxdWlyZUxvY2tSZXNwb25zZRJQCgtSZWxlYXNlTG9jaxIfLmhlZGdlcm93LnYxLlJlbGVhc2VMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLlJlbGVhc2VMb2NrUmVzcG9uc2USXwoQQWNxdWlyZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEl8KEFJlbGVhc2VTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRJNCgpDYW5jZWxXYWl0Eh4uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVzcG9uc2USQQoGQ2xhaW1zEhouaGVkZ2Vyb3cudjEuQ2xhaW1zUmVxdWVzdBobLmhlZGdlcm93LnYxLkNsYWltc1Jlc3BvbnNlEk0KClJldm9rZUxvY2sSHi5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVxdWVzdBofLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXNwb25zZRJTCgxSZXZva2VQZXJtaXQSIC5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2USRwoIU3RlcERvd24SHC5oZWRnZXJvdy52MS5TdGVwRG93blJlcXVlc3QaHS5oZWRnZXJvdy52MS5TdGVwRG93blJlc3BvbnNlEkEKBlNoYXJkcxIaLmhlZGdlcm93LnYxLlNoYXJkc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TaGFyZHNSZXNwb25zZRJKCglTY2hlZHVsZXMSHS5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVzcG9uc2USUwoMU2NoZWR1bGVSdW5zEiAuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVxdWVzdBohLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1Jlc3BvbnNlElAKC1J1blNjaGVkdWxlEh8uaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXNwb25zZRJWCg1QYXVzZVNjaGVkdWxlEiEuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5QYXVzZVNjaGVkdWxlUmVzcG9uc2USWQoOUmVzdW1lU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5SZXN1bWVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5SZXN1bWVTY2hlZHVsZVJlc3BvbnNlElkKDkRlbGV0ZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXNwb25zZRJNCgpBY3F1aXJlUnVuEh4uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlcXVlc3QaHy5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVzcG9uc2USRwoIUmVuZXdSdW4SHC5oZWRnZXJvdy52MS5SZW5ld1J1blJlcXVlc3QaHS5oZWRnZXJvdy52MS5SZW5ld1J1blJlc3BvbnNlEkoKCUZpbmlzaFJ1bhIdLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXNwb25zZRJPCgpTcGlsbFdyaXRlEh4uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVzcG9uc2UoARJMCglTcGlsbFJlYWQSHS5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVzcG9uc2UwARJNCgpTcGlsbENsb3NlEh4uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVzcG9uc2USTQoKU3BpbGxTdGF0cxIeLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1Jlc3BvbnNlEk8KCkJhdGNoUmVhZHMSHi5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVxdWVzdBofLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXNwb25zZTABElIKC0JhdGNoV3JpdGVzEh8uaGVkZ2Vyb3cudjEuQmF0Y2hXcml0ZXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQmF0Y2hXcml0ZXNSZXNwb25zZTABElIKC0JhdGNoQ2xhaW1zEh8uaGVkZ2Vyb3cudjEuQmF0Y2hDbGFpbXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQmF0Y2hDbGFpbXNSZXNwb25zZTABEkEKBkF0dGFjaBIaLmhlZGdlcm93LnYxLkF0dGFjaFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BdHRhY2hSZXNwb25zZRJcCg9SZW5ld0F0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVzcG9uc2USXgoPV2F0Y2hBdHRhY2htZW50EiMuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVxdWVzdBokLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlc3BvbnNlMAESXwoQRmluaXNoRGVsaXZlcmllcxIkLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1Jlc3BvbnNlEkEKBkRldGFjaBIaLmhlZGdlcm93LnYxLkRldGFjaFJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZXRhY2hSZXNwb25zZRJWCg1Mb29rVXBTaGFyZGVyEiEuaGVkZ2Vyb3cudjEuTG9va1VwU2hhcmRlclJlcXVlc3QaIi5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVzcG9uc2ViBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIogDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBQgoKCF9wcm9ibGVtQgkKB19hdHRhY2giVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJIk0KEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSABCCQoHb3V0Y29tZSJgChVTdHJlYW1Ub0xlYWRlclJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEi8KBG9wZW4YAiABKAsyHy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW5IAEIGCgRwYXJ0IoYBChJTdHJlYW1Ub0xlYWRlck9wZW4SPwoIbWV0YWRhdGEYASADKAsyLS5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW4uTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiJgoWU3RyZWFtVG9MZWFkZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImIKFlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEjAKBG9wZW4YAiABKAsyIC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuSABCBgoEcGFydCKxAQoTU3RyZWFtQnJvYWRjYXN0T3BlbhJACghtZXRhZGF0YRgBIAMoCzIuLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW4uTWV0YWRhdGFFbnRyeRIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJxChdTdHJlYW1Ccm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABItCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZUgAQgkKB291dGNvbWUiLgoNU3RyZWFtRmFpbHVyZRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJiCg5QdWJsaXNoUmVxdWVzdBIrCghtZXNzYWdlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlRvcGljTWVzc2FnZRIRCglwdWJsaXNoZXIYAiABKAkSEAoIc2VxdWVuY2UYAyABKAQiKwoMVG9waWNNZXNzYWdlEg0KBXRvcGljGAEgASgJEgwKBGRhdGEYAiABKAwiEQoPUHVibGlzaFJlc3BvbnNlIjUKEFN1YnNjcmliZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKaGVhcnRiZWF0cxgCIAEoCCIuChFTdWJzY3JpYmVSZXNwb25zZRILCgNnYXAYASABKAgSDAoEZGF0YRgCIAMoDCI2ChBXYXRjaEZlZWRSZXF1ZXN0EiIKA2FkZBgBIAMoCzIVLmhlZGdlcm93LnYxLkZlZWRJdGVtIqkCChFXYXRjaEZlZWRSZXNwb25zZRILCgNpZHMYASADKA0SDgoEZmVlZBgCIAEoCUgAEi4KBm9wZW5lZBgDIAEoCzIcLmhlZGdlcm93LnYxLkZlZWRJdGVtc09wZW5lZEgAEiwKA2xvZxgEIAEoCzIdLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2VIABIyCgZwcmVmaXgYBSABKAsyIC5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlc3BvbnNlSAASLwoFdG9waWMYBiABKAsyHi5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXNwb25zZUgAEisKB2ZhaWx1cmUYByABKAsyGC5oZWRnZXJvdy52MS5GZWVkRmFpbHVyZUgAQgcKBWV2ZW50IhEKD0ZlZWRJdGVtc09wZW5lZCJICgtGZWVkRmFpbHVyZRIPCgdtZXNzYWdlGAEgASgJEigKBmRldGFpbBgCIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIrEBCghGZWVkSXRlbRIKCgJpZBgBIAEoDRIrCgNsb2cYAiABKAsyHC5oZWRnZXJvdy52MS5XYXRjaExvZ1JlcXVlc3RIABIxCgZwcmVmaXgYAyABKAsyHy5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlcXVlc3RIABIuCgV0b3BpYxgEIAEoCzIdLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlcXVlc3RIAEIJCgdyZXF1ZXN0IlUKEUNoYW5nZUZlZWRSZXF1ZXN0EgwKBGZlZWQYASABKAkSIgoDYWRkGAIgAygLMhUuaGVkZ2Vyb3cudjEuRmVlZEl0ZW0SDgoGcmVtb3ZlGAMgAygNIhQKEkNoYW5nZUZlZWRSZXNwb25zZSKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhYKFFN0YXRlUHJlZml4ZXNSZXF1ZXN0IikKFVN0YXRlUHJlZml4ZXNSZXNwb25zZRIQCghwcmVmaXhlcxgBIAMoCSI9ChVBZGRTdGF0ZVByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEhQKDHRyaW1faGlzdG9yeRgCIAEoCCInChZBZGRTdGF0ZVByZWZpeFJlc3BvbnNlEg0KBWFkZGVkGAEgASgIIioKGFJlbW92ZVN0YXRlUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkiGwoZUmVtb3ZlU3RhdGVQcmVmaXhSZXNwb25zZSIUChJBbGFybUNvdW50c1JlcXVlc3QiUwoTQWxhcm1Db3VudHNSZXNwb25zZRIrCghwcmVmaXhlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlByZWZpeEFsYXJtcxIPCgdwYXJ0aWFsGAIgASgIIk0KDFByZWZpeEFsYXJtcxIOCgZwcmVmaXgYASABKAkSDwoHcGVuZGluZxgCIAEoDRIMCgRsYXRlGAMgASgNEg4KBmZhaWxlZBgEIAEoDSJmCg1BbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRInCgZwaGFzZXMYAiADKA4yFy5oZWRnZXJvdy52MS5BbGFybVBoYXNlEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNIkgKDkFsYXJtc1Jlc3BvbnNlEigKBmFsYXJtcxgBIAMoCzIYLmhlZGdlcm93LnYxLkFsYXJtU3RhdHVzEgwKBG5leHQYAiABKAkijQEKC0FsYXJtU3RhdHVzEgsKA2tleRgBIAEoCRImCgVwaGFzZRgCIAEoDjIXLmhlZGdlcm93LnYxLkFsYXJtUGhhc2USKAoEdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIYXR0ZW1wdHMYBCABKA0SDQoFZXJyb3IYBSABKAkiMwoSUmV0cnlBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRINCgVhZnRlchgCIAEoCSI0ChNSZXRyeUFsYXJtc1Jlc3BvbnNlEg8KB3JldHJpZWQYASABKA0SDAoEbmV4dBgCIAEoCSISChBTY2hlZHVsZXNSZXF1ZXN0IkMKEVNjaGVkdWxlc1Jlc3BvbnNlEi4KCXNjaGVkdWxlcxgBIAMoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIpoCCg5TY2hlZHVsZVN0YXR1cxIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEigKBG5leHQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDGxhc3Rfc3VjY2VzcxgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJAoEcnVucxgGIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cxIVCg1sZWdhY3lfaG9sZGVyGAcgASgJEjIKCXBhdXNlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIAIgBAUIMCgpfcGF1c2VkX2F0ItoBCglSdW5TdGF0dXMSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHYXR0ZW1wdBgCIAEoDRIMCgRub2RlGAMgASgJEikKBWJlZ2FuGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVlbmRlZBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHb3V0Y29tZRgGIAEoCRINCgVlcnJvchgHIAEoCRIOCgZtYW51YWwYCCABKAgiIwoTU2NoZWR1bGVSdW5zUmVxdWVzdBIMCgRuYW1lGAEgASgJIjwKFFNjaGVkdWxlUnVuc1Jlc3BvbnNlEiQKBHJ1bnMYASADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiIgoSUnVuU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiOgoTUnVuU2NoZWR1bGVSZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiJAoUUGF1c2VTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJGChVQYXVzZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVSZXN1bWVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJHChZSZXN1bWVTY2hlZHVsZVJlc3BvbnNlEi0KCHNjaGVkdWxlGAEgASgLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMiJQoVRGVsZXRlU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiGAoWRGVsZXRlU2NoZWR1bGVSZXNwb25zZSKiAgoRQWNxdWlyZVJ1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCRIQCghhdHRlbXB0cxgEIAEoDRIPCgdyZXRyaWVzGAUgASgNEioKB3RpbWVvdXQYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFQoIY2F0Y2hfdXAYByABKAhIAIgBARIOCgZ3b3JrZXIYCCABKAkSJwoEd2FpdBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgKIAEoCBIUCgd3YWl0X2lkGAsgASgJSAGIAQFCCwoJX2NhdGNoX3VwQgoKCF93YWl0X2lkIqgBChJBY3F1aXJlUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEgwKBGxvY2sYAiABKAkSDQoFdG9rZW4YAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYBSABKAgSFAoMb3ZlcnJ1bGVkX2J5GAYgASgJIi4KD1JlbmV3UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIk8KEFJlbmV3UnVuUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJdGltZWRfb3V0GAIgASgIIk8KEEZpbmlzaFJ1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCRIPCgdvdXRjb21lGAMgASgJEg0KBWVycm9yGAQgASgJIjgKEUZpbmlzaFJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyJcChFTcGlsbFdyaXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEg8KB3JlY29yZHMYAyADKAwijAEKC1NwaWxsTGltaXRzEhkKDG1lbW9yeV9ieXRlcxgBIAEoBEgAiAEBEhcKCmRpc2tfYnl0ZXMYAiABKARIAYgBARIpCgZleHBpcnkYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CDwoNX21lbW9yeV9ieXRlc0INCgtfZGlza19ieXRlcyJfChJTcGlsbFdyaXRlUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBInCgVzdG9yZRgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzEg8KB2NyZWF0ZWQYAyABKAgi0wIKC1NwaWxsU3RhdHVzEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSLAoMbG9jYWxfbWVtb3J5GAMgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEioKCmxvY2FsX2Rpc2sYBCABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISLQoNcmVtb3RlX21lbW9yeRgFIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIrCgtyZW1vdGVfZGlzaxgGIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIMCgRuYW1lGAcgASgJEigKBmxpbWl0cxgIIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEhIKCnJlZmVyZW5jZXMYCSABKA0SDAoEbG9zdBgKIAEoBBIUCgxvdXRfb2ZfcmVhY2gYCyABKAQiKwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyI8ChFCYXRjaFJlYWRzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkEKEkJhdGNoUmVhZHNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaFdyaXRlc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaFdyaXRlc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoQ2xhaW1zUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoQ2xhaW1zUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiawoLQmF0Y2hlZENhbGwSDgoGbWV0aG9kGAEgASgJEg8KB3JlcXVlc3QYAiABKAwSEgoKdGltZW91dF9tcxgDIAEoDRITCgt0cmFjZXBhcmVudBgEIAEoCRISCgp0cmFjZXN0YXRlGAUgASgJIn8KDUJhdGNoZWRSZXN1bHQSDQoFaW5kZXgYASABKA0SEgoIcmVzcG9uc2UYAiABKAxIABIqCgVlcnJvchgDIAEoCzIZLmhlZGdlcm93LnYxLkJhdGNoZWRFcnJvckgAEhQKCnNlbmRfYWxvbmUYBCABKAhIAEIJCgdvdXRjb21lIlkKDEJhdGNoZWRFcnJvchIOCgZzdGF0dXMYASABKA0SDwoHbWVzc2FnZRgCIAEoCRIoCgZkZXRhaWwYAyABKAsyGC5oZWRnZXJvdy52MS5FcnJvckRldGFpbCJUCg1BdHRhY2hSZXF1ZXN0Eg8KB3Byb2Nlc3MYASABKAkSMgoOc3RhdGVfaGFuZGxlcnMYAiABKAsyGi5oZWRnZXJvdy52MS5TdGF0ZUhhbmRsZXJzIjwKDVN0YXRlSGFuZGxlcnMSKwoIaGFuZGxlcnMYASADKAsyGS5oZWRnZXJvdy52MS5TdGF0ZUhhbmRsZXIiTwoMU3RhdGVIYW5kbGVyEg4KBnByZWZpeBgBIAEoCRIVCg1oYW5kbGVzX2FsYXJtGAIgASgIEhgKEGFsYXJtX3RpbWVvdXRfbXMYAyABKA0i7QEKDkF0dGFjaFJlc3BvbnNlEhIKCmF0dGFjaG1lbnQYASABKAkSDAoEbm9kZRgCIAEoCRIMCgRuYW1lGAMgASgJEigKBWxlYXNlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhMKC2xlYWRlcl9sb2NrGAUgASgJEg4KBnNoYXJkcxgGIAEoDRIZChFzaGFyZF9sb2NrX3ByZWZpeBgHIAEoCRIZChFtYXhfbWVzc2FnZV9ieXRlcxgIIAEoDRIXCgpydW5zX3N0ZXBzGAkgASgISACIAQFCDQoLX3J1bnNfc3RlcHMi0AEKFlJlbmV3QXR0YWNobWVudFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghzZXF1ZW5jZRgCIAEoBBIPCgdhcHBsaWVkGAMgASgEEiMKBmluX3VzZRgEIAEoCzITLmhlZGdlcm93LnYxLkdyYW50cxIoCgVyb2xlcxgFIAEoCzIZLmhlZGdlcm93LnYxLlByb2Nlc3NSb2xlcxIwCg10YXNrX2ZhaWx1cmVzGAYgASgLMhkuaGVkZ2Vyb3cudjEuVGFza0ZhaWx1cmVzIlkKDFRhc2tGYWlsdXJlcxIOCgZsZWFkZXIYASABKAQSDQoFb3duZXIYAiABKAQSDAoEbG9jaxgDIAEoBBIcChRsZWFkZXJfa2VlcHNfZmFpbGluZxgEIAEoCCLeAQoXUmVuZXdBdHRhY2htZW50UmVzcG9uc2USIQoEaGVsZBgBIAEoCzITLmhlZGdlcm93LnYxLkdyYW50cxIvCgxsZWFkZXJfbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLwoMc2hhcmRzX2xlYXNlGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KC3JlbmV3X2FmdGVyGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg4KBmxlYWRlchgFIAEoCSKOAQoGR3JhbnRzEhQKDGxlYWRlcl90b2tlbhgBIAEoCRI6CgxzaGFyZF90b2tlbnMYAiADKAsyJC5oZWRnZXJvdy52MS5HcmFudHMuU2hhcmRUb2tlbnNFbnRyeRoyChBTaGFyZFRva2Vuc0VudHJ5EgsKA2tleRgBIAEoDRINCgV2YWx1ZRgCIAEoCToCOAEiowEKDFByb2Nlc3NSb2xlcxINCgVsZWFkcxgBIAEoCBIMCgRvd25zGAIgASgIEhQKDGhhbmRsZXNfc2VuZBgDIAEoCBIZChFoYW5kbGVzX2Jyb2FkY2FzdBgEIAEoCBITCgtoYW5kbGVzX2tleRgFIAEoCBIcCg9oYXNfbGVhZGVyX3Rhc2sYBiABKAhIAIgBAUISChBfaGFzX2xlYWRlcl90YXNrIlAKFldhdGNoQXR0YWNobWVudFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghyZWNlaXZlZBgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBCKiAQoXV2F0Y2hBdHRhY2htZW50UmVzcG9uc2USKQoKZGVsaXZlcmllcxgBIAMoCzIVLmhlZGdlcm93LnYxLkRlbGl2ZXJ5EhAKCGNhbmNlbGVkGAIgAygEEioKB21lbWJlcnMYAyADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSEQoJcmVuZXdfbm93GAQgASgIEgsKA2dhcBgFIAEoCCKbAgoIRGVsaXZlcnkSDgoGbnVtYmVyGAEgASgEEicKBGtpbmQYAiABKA4yGS5oZWRnZXJvdy52MS5EZWxpdmVyeUtpbmQSDAoEZGF0YRgDIAEoDBIKCgJpZBgEIAEoCRIPCgdhdHRlbXB0GAUgASgNEgwKBGZyb20YBiABKAkSEgoKdGltZW91dF9tcxgHIAEoDRINCgV0b2tlbhgIIAEoCRILCgNrZXkYCSABKAkSDQoFc2hhcmQYCiABKA0SDwoHY2FsbGVycxgLIAEoCRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJEiQKBHN0ZXAYDiABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQiewoJU3RlcElucHV0Eg4KBnByZWZpeBgBIAEoCRISCgVzdGF0ZRgCIAEoCUgAiAEBEhAKCGlzX2FsYXJtGAMgASgIEi4KCmFsYXJtX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl9zdGF0ZSJ6CgpTdGVwQ2hhbmdlEhIKBXN0YXRlGAEgASgJSACIAQESGAoLYWxhcm1faW5fbXMYAiABKAFIAYgBARIUCgxjYW5jZWxfYWxhcm0YAyABKAgSDgoGZGVsZXRlGAQgASgIQggKBl9zdGF0ZUIOCgxfYWxhcm1faW5fbXMiJwoJUmVqZWN0aW9uEgwKBGNvZGUYASABKAkSDAoEdGV4dBgCIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCK1AQoORGVsaXZlcnlSZXN1bHQSDgoGbnVtYmVyGAEgASgEEg8KBXJlcGx5GAIgASgMSAASEQoHZmFpbHVyZRgDIAEoCUgAEhEKB3JlZnVzZWQYBCABKAhIABIpCglyZWplY3Rpb24YBSABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb24SJwoGY2hhbmdlGAYgASgLMhcuaGVkZ2Vyb3cudjEuU3RlcENoYW5nZUIICgZyZXN1bHQiGgoYRmluaXNoRGVsaXZlcmllc1Jlc3BvbnNlIjUKDURldGFjaFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghyZWNlaXZlZBgCIAEoBCIQCg5EZXRhY2hSZXNwb25zZSJHChRMb29rVXBTaGFyZGVyUmVxdWVzdBILCgNrZXkYASABKAkSDQoFY291bnQYAiABKA0SEwoLZm9yX3JlYWRpbmcYAyABKAgiQwoVTG9va1VwU2hhcmRlclJlc3BvbnNlEioKB21lbWJlcnMYASADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMi5gEKC0Vycm9yRGV0YWlsEgwKBGNvZGUYASABKAkSDgoGbGVhZGVyGAIgASgJEg0KBXRva2VuGAMgASgEEhYKDnJldHJ5X2RlbGF5X21zGAQgASgNEhAKCHJlbGVhc2VkGAUgASgIEhQKB2N1cnJlbnQYBiABKAlIAIgBARImCgRsb3N0GAcgASgLMhguaGVkZ2Vyb3cudjEuTG9zdFJlY29yZHMSCwoDa2V5GAggASgJEikKCXJlamVjdGlvbhgJIAEoCzIWLmhlZGdlcm93LnYxLlJlamVjdGlvbkIKCghfY3VycmVudCInCgtMb3N0UmVjb3JkcxIMCgRmcm9tGAEgASgEEgoKAnRvGAIgASgEKnAKCkFsYXJtUGhhc2USGwoXQUxBUk1fUEhBU0VfVU5TUEVDSUZJRUQQABIXChNBTEFSTV9QSEFTRV9QRU5ESU5HEAESFAoQQUxBUk1fUEhBU0VfTEFURRACEhYKEkFMQVJNX1BIQVNFX0ZBSUxFRBADKnkKDERlbGl2ZXJ5S2luZBIdChlERUxJVkVSWV9LSU5EX1VOU1BFQ0lGSUVEEAASFgoSREVMSVZFUllfS0lORF9TRU5EEAESGwoXREVMSVZFUllfS0lORF9CUk9BRENBU1QQAhIVChFERUxJVkVSWV9LSU5EX0tFWRADMr8mCg9IZWRnZXJvd1NlcnZpY2USQQoGU3RhdHVzEhouaGVkZ2Vyb3cudjEuU3RhdHVzUmVxdWVzdBobLmhlZGdlcm93LnYxLlN0YXR1c1Jlc3BvbnNlEjgKA1B1dBIXLmhlZGdlcm93LnYxLlB1dFJlcXVlc3QaGC5oZWRnZXJvdy52MS5QdXRSZXNwb25zZRJHCghUcmFuc2FjdBIcLmhlZGdlcm93LnYxLlRyYW5zYWN0UmVxdWVzdBodLmhlZGdlcm93LnYxLlRyYW5zYWN0UmVzcG9uc2USQQoGRGVsZXRlEhouaGVkZ2Vyb3cudjEuRGVsZXRlUmVxdWVzdBobLmhlZGdlcm93LnYxLkRlbGV0ZVJlc3BvbnNlEj4KBVB1cmdlEhkuaGVkZ2Vyb3cudjEuUHVyZ2VSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuUHVyZ2VSZXNwb25zZRI4CgNHZXQSFy5oZWRnZXJvdy52MS5HZXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuR2V0UmVzcG9uc2USOwoES2V5cxIYLmhlZGdlcm93LnYxLktleXNSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuS2V5c1Jlc3BvbnNlEjsKBExpc3QSGC5oZWRnZXJvdy52MS5MaXN0UmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpc3RSZXNwb25zZRI7CgRTZW5kEhguaGVkZ2Vyb3cudjEuU2VuZFJlcXVlc3QaGS5oZWRnZXJvdy52MS5TZW5kUmVzcG9uc2USPgoFT3duZXISGS5oZWRnZXJvdy52MS5Pd25lclJlcXVlc3QaGi5oZWRnZXJvdy52MS5Pd25lclJlc3BvbnNlElAKC1NlbmRUb093bmVyEh8uaGVkZ2Vyb3cudjEuU2VuZFRvT3duZXJSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuU2VuZFRvT3duZXJSZXNwb25zZRJMCglCcm9hZGNhc3QSHS5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVzcG9uc2UwARJdCg5TdHJlYW1Ub0xlYWRlchIiLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyUmVxdWVzdBojLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyUmVzcG9uc2UoATABEmAKD1N0cmVhbUJyb2FkY2FzdBIjLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QaJC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXNwb25zZSgBMAESVQoMV2F0Y2hNZW1iZXJzEiAuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVxdWVzdBohLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1Jlc3BvbnNlMAESSQoIV2F0Y2hMb2cSHC5oZWRnZXJvdy52MS5XYXRjaExvZ1JlcXVlc3QaHS5oZWRnZXJvdy52MS5XYXRjaExvZ1Jlc3BvbnNlMAESUgoLV2F0Y2hQcmVmaXgSHy5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlcXVlc3QaIC5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlc3BvbnNlMAESRAoHUHVibGlzaBIbLmhlZGdlcm93LnYxLlB1Ymxpc2hSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuUHVibGlzaFJlc3BvbnNlEkwKCVN1YnNjcmliZRIdLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlcXVlc3QaHi5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXNwb25zZTABEkwKCVdhdGNoRmVlZBIdLmhlZGdlcm93LnYxLldhdGNoRmVlZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5XYXRjaEZlZWRSZXNwb25zZTABEk0KCkNoYW5nZUZlZWQSHi5oZWRnZXJvdy52MS5DaGFuZ2VGZWVkUmVxdWVzdBofLmhlZGdlcm93LnYxLkNoYW5nZUZlZWRSZXNwb25zZRJJCghIb2xkTG9jaxIcLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVzcG9uc2UwARJYCg1Ib2xkU2VtYXBob3JlEiEuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVzcG9uc2UwARJHCghLZWVwSG9sZBIcLmhlZGdlcm93LnYxLktlZXBIb2xkUmVxdWVzdBodLmhlZGdlcm93LnYxLktlZXBIb2xkUmVzcG9uc2USUAoLQWNxdWlyZUxvY2sSHy5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1Jlc3BvbnNlElAKC1JlbGVhc2VMb2NrEh8uaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXNwb25zZRJfChBBY3F1aXJlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USXwoQUmVsZWFzZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEk0KCkNhbmNlbFdhaXQSHi5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVxdWVzdBofLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXNwb25zZRJBCgZDbGFpbXMSGi5oZWRnZXJvdy52MS5DbGFpbXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2USTQoKUmV2b2tlTG9jaxIeLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1Jlc3BvbnNlElMKDFJldm9rZVBlcm1pdBIgLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXNwb25zZRJHCghTdGVwRG93bhIcLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVxdWVzdBodLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVzcG9uc2USQQoGU2hhcmRzEhouaGVkZ2Vyb3cudjEuU2hhcmRzUmVxdWVzdBobLmhlZGdlcm93LnYxLlNoYXJkc1Jlc3BvbnNlElYKDVN0YXRlUHJlZml4ZXMSIS5oZWRnZXJvdy52MS5TdGF0ZVByZWZpeGVzUmVxdWVzdBoiLmhlZGdlcm93LnYxLlN0YXRlUHJlZml4ZXNSZXNwb25zZRJZCg5BZGRTdGF0ZVByZWZpeBIiLmhlZGdlcm93LnYxLkFkZFN0YXRlUHJlZml4UmVxdWVzdBojLmhlZGdlcm93LnYxLkFkZFN0YXRlUHJlZml4UmVzcG9uc2USYgoRUmVtb3ZlU3RhdGVQcmVmaXgSJS5oZWRnZXJvdy52MS5SZW1vdmVTdGF0ZVByZWZpeFJlcXVlc3QaJi5oZWRnZXJvdy52MS5SZW1vdmVTdGF0ZVByZWZpeFJlc3BvbnNlElAKC0FsYXJtQ291bnRzEh8uaGVkZ2Vyb3cudjEuQWxhcm1Db3VudHNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQWxhcm1Db3VudHNSZXNwb25zZRJBCgZBbGFybXMSGi5oZWRnZXJvdy52MS5BbGFybXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQWxhcm1zUmVzcG9uc2USUAoLUmV0cnlBbGFybXMSHy5oZWRnZXJvdy52MS5SZXRyeUFsYXJtc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZXRyeUFsYXJtc1Jlc3BvbnNlEkoKCVNjaGVkdWxlcxIdLmhlZGdlcm93LnYxLlNjaGVkdWxlc1JlcXVlc3QaHi5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXNwb25zZRJTCgxTY2hlZHVsZVJ1bnMSIC5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVzcG9uc2USUAoLUnVuU2NoZWR1bGUSHy5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlcXVlc3QaIC5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlc3BvbnNlElYKDVBhdXNlU2NoZWR1bGUSIS5oZWRnZXJvdy52MS5QYXVzZVNjaGVkdWxlUmVxdWVzdBoiLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXNwb25zZRJZCg5SZXN1bWVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLlJlc3VtZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USWQoORGVsZXRlU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlc3BvbnNlEk0KCkFjcXVpcmVSdW4SHi5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVxdWVzdBofLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXNwb25zZRJHCghSZW5ld1J1bhIcLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVxdWVzdBodLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVzcG9uc2USSgoJRmluaXNoUnVuEh0uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVxdWVzdBoeLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlc3BvbnNlEk8KClNwaWxsV3JpdGUSHi5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXNwb25zZSgBEkwKCVNwaWxsUmVhZBIdLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXNwb25zZTABEk0KClNwaWxsQ2xvc2USHi5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXNwb25zZRJNCgpTcGlsbFN0YXRzEh4uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1JlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVzcG9uc2USTwoKQmF0Y2hSZWFkcxIeLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1Jlc3BvbnNlMAESUgoLQmF0Y2hXcml0ZXMSHy5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1Jlc3BvbnNlMAESUgoLQmF0Y2hDbGFpbXMSHy5oZWRnZXJvdy52MS5CYXRjaENsYWltc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaENsYWltc1Jlc3BvbnNlMAESQQoGQXR0YWNoEhouaGVkZ2Vyb3cudjEuQXR0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkF0dGFjaFJlc3BvbnNlElwKD1JlbmV3QXR0YWNobWVudBIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXNwb25zZRJeCg9XYXRjaEF0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVzcG9uc2UwARJfChBGaW5pc2hEZWxpdmVyaWVzEiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2USQQoGRGV0YWNoEhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkRldGFjaFJlc3BvbnNlElYKDUxvb2tVcFNoYXJkZXISIS5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXNwb25zZWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 var StatusRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 0);
 var StatusResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 1);
 var AttachReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 2);
@@ -2049,65 +2396,92 @@ var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedger
 var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
 var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
 var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
-var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
-var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
-var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
-var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
-var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
-var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
-var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
-var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
-var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
-var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
-var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
-var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
-var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
-var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
-var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
-var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
-var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
-var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
-var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
-var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
-var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
-var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
-var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
-var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
-var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
-var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
-var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
-var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
-var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
-var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
-var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
-var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
-var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
-var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
-var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
-var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
-var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
-var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
-var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
-var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
-var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
-var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
-var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
-var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
-var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
-var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
-var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 140);
-var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 141);
-var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 142);
-var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 143);
-var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 144);
-var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 145);
-var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 146);
-var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 147);
-var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 148);
-var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 149);
-var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 150);
-var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 151);
-var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 152);
+var StatePrefixesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
+var StatePrefixesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
+var AddStatePrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
+var AddStatePrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
+var RemoveStatePrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
+var RemoveStatePrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
+var AlarmCountsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
+var AlarmCountsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
+var PrefixAlarmsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
+var AlarmsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
+var AlarmsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
+var AlarmStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
+var RetryAlarmsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
+var RetryAlarmsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
+var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
+var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
+var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
+var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
+var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
+var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
+var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
+var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
+var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
+var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
+var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
+var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
+var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
+var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
+var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
+var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
+var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
+var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
+var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
+var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
+var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
+var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
+var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
+var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
+var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
+var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
+var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
+var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
+var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
+var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
+var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
+var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
+var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 140);
+var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 141);
+var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 142);
+var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 143);
+var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 144);
+var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 145);
+var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 146);
+var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 147);
+var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 148);
+var StateHandlersSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 149);
+var StateHandlerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 150);
+var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 151);
+var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 152);
+var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 153);
+var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 154);
+var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 155);
+var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 156);
+var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 157);
+var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 158);
+var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 159);
+var StepInputSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 160);
+var StepChangeSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 161);
+var RejectionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 162);
+var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 163);
+var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 164);
+var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 165);
+var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 166);
+var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 167);
+var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 168);
+var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 169);
+var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 170);
+var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 171);
+var AlarmPhase;
+((AlarmPhase) => {
+  AlarmPhase[AlarmPhase["UNSPECIFIED"] = 0] = "UNSPECIFIED";
+  AlarmPhase[AlarmPhase["PENDING"] = 1] = "PENDING";
+  AlarmPhase[AlarmPhase["LATE"] = 2] = "LATE";
+  AlarmPhase[AlarmPhase["FAILED"] = 3] = "FAILED";
+})(AlarmPhase ||= {});
+var AlarmPhaseSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 0);
 var DeliveryKind;
 ((DeliveryKind) => {
   DeliveryKind[DeliveryKind["UNSPECIFIED"] = 0] = "UNSPECIFIED";
@@ -2115,12 +2489,12 @@ var DeliveryKind;
   DeliveryKind[DeliveryKind["BROADCAST"] = 2] = "BROADCAST";
   DeliveryKind[DeliveryKind["KEY"] = 3] = "KEY";
 })(DeliveryKind ||= {});
-var DeliveryKindSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 0);
+var DeliveryKindSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 1);
 var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
 
 // src/gen/hedgerow/v1/peer_pb.ts
 import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
-var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IloKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIXCg9oYXNfbGVhZGVyX3Rhc2sYAiABKAgiOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMtYGCgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlElMKDFJlc2lnbkxlYWRlchIgLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXNwb25zZRJcCg9QcmVmZXJTdWNjZXNzb3ISIy5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2USRAoHRXhhbWluZRIbLmhlZGdlcm93LnYxLkV4YW1pbmVSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRXhhbWluZVJlc3BvbnNlElYKDUxpc3RQcm9jZXNzZXMSIS5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCJaChVMaXN0UHJvY2Vzc2VzUmVzcG9uc2USKAoEbm9kZRgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVQcm9jZXNzZXMSFwoPaGFzX2xlYWRlcl90YXNrGAIgASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkimgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciKKAQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATLWBgoLUGVlclNlcnZpY2USPgoFQmF0Y2gSGS5oZWRnZXJvdy52MS5CYXRjaFJlcXVlc3QaGi5oZWRnZXJvdy52MS5CYXRjaFJlc3BvbnNlEkEKBkFwcGVuZBIaLmhlZGdlcm93LnYxLkFwcGVuZFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BcHBlbmRSZXNwb25zZRJECgdEZWxpdmVyEhsuaGVkZ2Vyb3cudjEuRGVsaXZlclJlcXVlc3QaHC5oZWRnZXJvdy52MS5EZWxpdmVyUmVzcG9uc2USXwoQRGVsaXZlckJyb2FkY2FzdBIkLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEkcKCEFubm91bmNlEhwuaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXNwb25zZRJTCgxSZXNpZ25MZWFkZXISIC5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVzcG9uc2USXAoPUHJlZmVyU3VjY2Vzc29yEiMuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBokLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJWCg1MaXN0UHJvY2Vzc2VzEiEuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1JlcXVlc3QaIi5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVzcG9uc2USQgoFQ2FycnkSGS5oZWRnZXJvdy52MS5DYXJyeVJlcXVlc3QaGi5oZWRnZXJvdy52MS5DYXJyeVJlc3BvbnNlKAEwARI/CgRMaW5rEhguaGVkZ2Vyb3cudjEuTGlua1JlcXVlc3QaGS5oZWRnZXJvdy52MS5MaW5rUmVzcG9uc2UoATABYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
 var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
 
 // src/rpc/leader-hint.ts
@@ -2216,10 +2590,11 @@ var CERTIFICATE_REJECTED = new Set([
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE"
 ]);
 function errorDetailOf(error) {
-  const { code, leader, retryDelayMs, current, key = "", lost } = error;
+  const { code, leader, retryDelayMs, current, key = "", lost, rejection } = error;
   return {
     ...current !== undefined && { current },
     ...lost !== undefined && { lost: lostToWire(lost) },
+    ...rejection !== undefined && { rejection },
     code,
     key,
     leader: leader?.address ?? "",
@@ -2248,7 +2623,8 @@ function detailOf(error) {
       retryDelayMs: retryDelayFromWire(detail.retryDelayMs),
       current: detail.current,
       ...detail.key !== "" && { key: detail.key },
-      ...detail.lost && { lost: lostFromWire(detail.lost) }
+      ...detail.lost && { lost: lostFromWire(detail.lost) },
+      ...detail.rejection && { rejection: rejectionFromWire(detail.rejection) }
     });
   }
   return null;
@@ -2309,6 +2685,9 @@ function lostToWire({ from, to }) {
 }
 function lostFromWire({ from, to }) {
   return { from: Number(from), to: Number(to) };
+}
+function rejectionFromWire({ code, text }) {
+  return { code, text };
 }
 function retryDelayToWire(ms) {
   return ms === undefined ? 0 : Math.min(Math.ceil(Math.max(0, ms)), 2 ** 32 - 1);
@@ -3389,6 +3768,9 @@ var IDEMPOTENCY = {
   spillStats: "read",
   claims: "read",
   shards: "read",
+  statePrefixes: "read",
+  alarmCounts: "read",
+  alarms: "read",
   schedules: "read",
   scheduleRuns: "read",
   keepHold: "idempotent",
@@ -3402,6 +3784,9 @@ var IDEMPOTENCY = {
   finishRun: "idempotent",
   pauseSchedule: "idempotent",
   resumeSchedule: "idempotent",
+  retryAlarms: "idempotent",
+  addStatePrefix: "idempotent",
+  removeStatePrefix: "at most once",
   runSchedule: "at most once",
   deleteSchedule: "at most once",
   revokeLock: "at most once",
@@ -3922,7 +4307,7 @@ import {
 } from "@bufbuild/protobuf";
 
 // src/rpc/acknowledgement.ts
-var FIELDS = {
+var FIELDS2 = {
   "hedgerow.v1.AppendResponse": "timestamp",
   "hedgerow.v1.AcquirePermitResponse": "outcome",
   "hedgerow.v1.PutResponse": "timestamp",
@@ -3932,7 +4317,7 @@ var FIELDS = {
   "hedgerow.v1.StatusResponse": "node"
 };
 function checkAcknowledgement(reply) {
-  const field = FIELDS[reply.$typeName];
+  const field = FIELDS2[reply.$typeName];
   if (field === undefined || reply[field])
     return reply;
   throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
@@ -7020,7 +7405,7 @@ function fullQueueError() {
 }
 
 // src/client/cluster/client-messages.ts
-var utf82 = new TextEncoder;
+var utf83 = new TextEncoder;
 
 class ClientMessages {
   options;
@@ -7051,7 +7436,7 @@ class ClientMessages {
   }
 }
 function bytesOf2(data) {
-  return typeof data === "string" ? utf82.encode(data) : data;
+  return typeof data === "string" ? utf83.encode(data) : data;
 }
 
 // src/client/cluster/client-schedule-admin.ts
@@ -7183,28 +7568,62 @@ function failedResult(thrown) {
   return { outcome: "failed", ...thrownFields(thrown) };
 }
 
+// src/api/checks/interval-expression.ts
+var UNIT_SECONDS = { h: 3600, m: 60, s: 1, ms: 0.001 };
+var PART = /(\d+\.?\d*|\.\d+)(h|ms|m|s)/gy;
+var MAX_HOURS = 366 * 24;
+function intervalMsOf(cron) {
+  const [, duration] = /^@every\b ?(.*)$/is.exec(cron) ?? [];
+  if (duration === undefined)
+    return null;
+  const seconds = secondsOf(duration);
+  if (Number.isInteger(seconds) && seconds >= 1 && seconds <= MAX_HOURS * 3600)
+    return seconds * 1000;
+  const fix = Number.isNaN(seconds) ? 'give a duration in h, m and s, as in "@every 30s" or "@every 1h30m"' : `give whole seconds, from 1s to ${MAX_HOURS}h`;
+  throw usageError(`schedule: ${JSON.stringify(cron)} is not an interval: ${fix}`);
+}
+function intervalText(intervalMs) {
+  const seconds = intervalMs / 1000;
+  const parts = {
+    h: Math.floor(seconds / 3600),
+    m: Math.floor(seconds / 60) % 60,
+    s: seconds % 60
+  };
+  const given = Object.entries(parts).filter(([, count]) => count > 0);
+  return `@every ${given.map(([unit, count]) => count + unit).join("")}`;
+}
+function secondsOf(duration) {
+  let [seconds, length] = [0, 0];
+  for (const [part, count, unit = ""] of duration.matchAll(PART)) {
+    seconds += Number(count) * (UNIT_SECONDS[unit] ?? 0);
+    length += part.length;
+  }
+  return length > 0 && length === duration.length ? Math.round(seconds * 1e6) / 1e6 : Number.NaN;
+}
+
 // src/api/checks/cron-expression.ts
 var MONTHS = "january february march april may june july august september october november december";
 var WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
+var DAY = { name: "day", min: 1, max: 31, size: 31 };
 var WEEKDAY = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
-var FIELDS2 = [
+var FIELDS3 = [
   { name: "minute", min: 0, max: 59, size: 60 },
   { name: "hour", min: 0, max: 23, size: 24 },
-  { name: "day", min: 1, max: 31, size: 31 },
+  DAY,
   { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") },
   WEEKDAY
 ];
+var LAST_DAY = "L";
 var MAX_STEP = 127;
 var NICKNAME = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
-var SKIP_TIMES = "give a shorter interval, and let the job skip times";
+var LONG_STEP_FIX = 'give an interval, as in "@every 90m"';
 var UNSUPPORTED = [
-  [/^@every\b/i, "@every", `give five fields, as in "*/30 * * * *", and let the job skip times`],
   [/^@reboot$/i, "@reboot", "call the job at the program's start, or in whileLocked"],
   [/^(CRON_)?TZ=/, "a zone in the expression", "give the zone as the schedule's option"],
   [
     /^(\S+ ){5,6}\S+$/,
     "a field for seconds or years",
-    'give five fields, as in "30 2 * * *", or loop in whileLocked for work every few seconds'
+    'give five fields, as in "30 2 * * *", or an interval, as in "@every 30s"'
   ],
   [
     /^(\S+ ){2}(\S+,)?(\d+|L)W\b/i,
@@ -7212,9 +7631,9 @@ var UNSUPPORTED = [
     "give the possible days, and let the job check the weekday"
   ],
   [
-    /^(\S+ ){2}(\S+,)?L\b/i,
-    "L, the last day of the month,",
-    "give the days 28-31, and let the job return unless tomorrow is the 1st"
+    /^(\S+ ){2}\S*(\bL[-/]|-L\b)/i,
+    "L with an offset, a range or a step",
+    "give L alone or in a list, or give the possible days and let the job check the date"
   ],
   [
     /^(\S+ ){4}(\S+,)?(\d|[a-z]{3})?(L\b|#)/i,
@@ -7224,7 +7643,15 @@ var UNSUPPORTED = [
   [/(^|[ ,])H\b|~/, "a random value (H or ~)", "give a number"]
 ];
 function parseCron(given) {
-  return new CronParser(given.trim().split(/\s+/).join(" ")).parse();
+  const cron = given.trim().split(/\s+/).join(" ");
+  const intervalMs = intervalMsOf(cron);
+  if (intervalMs !== null)
+    return { text: intervalText(intervalMs), warnings: [] };
+  return new CronParser(cron).parse();
+}
+function isExtendedCron(text) {
+  const [first, , days = ""] = text.split(" ");
+  return first === "@every" || days.split(",").includes(LAST_DAY);
 }
 
 class CronParser {
@@ -7238,9 +7665,9 @@ class CronParser {
     if (NICKNAME.test(cron))
       return { text: cron, warnings: [] };
     const texts = cron.replaceAll("?", "*").split(" ");
-    if (texts.length !== FIELDS2.length)
+    if (texts.length !== FIELDS3.length)
       throw this.#error('give five fields, as in "30 2 * * *"');
-    const [minutes, hours, days = "", months, weekdays = ""] = FIELDS2.map((field, i) => {
+    const [minutes, hours, days = "", months, weekdays = ""] = FIELDS3.map((field, i) => {
       const items = texts[i].split(",");
       return items.map((item) => this.#item(field, item)).join(",");
     });
@@ -7250,6 +7677,8 @@ class CronParser {
     return { text, warnings };
   }
   #item(field, item) {
+    if (field === DAY && item.toUpperCase() === LAST_DAY)
+      return LAST_DAY;
     if (/^-0+$/.test(item) && field.min === 0)
       return item;
     const [, from, to, stepText] = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/.exec(item) ?? [];
@@ -7291,8 +7720,8 @@ class CronParser {
       return step;
     const problem = `a step cannot span more than ${size} ${name}s`;
     if (step > MAX_STEP)
-      throw this.#error(`${problem}, so ${SKIP_TIMES}`);
-    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${SKIP_TIMES}`);
+      throw this.#error(`${problem}, so ${LONG_STEP_FIX}`);
+    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${LONG_STEP_FIX}`);
     return step;
   }
   #dayFields(days, weekdays) {
@@ -7332,6 +7761,7 @@ import { durationFromMs as durationFromMs4 } from "@bufbuild/protobuf/wkt";
 var POLL_TIMEOUT_MS = 25000;
 var CALL_TIMEOUT_MS = 1e4;
 var RETRY_MS3 = 1000;
+var UNKNOWN_FORM = /(@every|the last day of the month,) is not supported|is not a cron expression/;
 var NOT_CALLED = {
   outcome: "interrupted",
   error: "the schedule ended before the job began"
@@ -7346,7 +7776,14 @@ class ScheduleLoop {
     this.options = options;
   }
   async declare() {
-    await this.#poll({ wait: {} }, CALL_TIMEOUT_MS);
+    try {
+      await this.#poll({ wait: {} }, CALL_TIMEOUT_MS);
+    } catch (error) {
+      const olderNode = this.#olderNodeError(error);
+      if (olderNode === null)
+        throw error;
+      this.options.onRetry(olderNode);
+    }
   }
   async run() {
     const { clock, signal, onRetry } = this.options;
@@ -7362,10 +7799,18 @@ class ScheduleLoop {
       } catch (error) {
         if (signal.aborted)
           return;
-        onRetry(HedgerowError.from(error));
+        onRetry(this.#olderNodeError(error) ?? HedgerowError.from(error));
         await sleep(clock, RETRY_MS3, signal).catch(() => {});
       }
     }
+  }
+  #olderNodeError(cause) {
+    if (!HedgerowError.is(cause, "invalid_argument"))
+      return null;
+    if (!isExtendedCron(this.options.cron) || !UNKNOWN_FORM.test(cause.message))
+      return null;
+    const message = "@every and L need nodes of release 0.6.0: update the nodes";
+    return new HedgerowError("not_supported", message, { cause });
   }
   async #poll(waiting, timeoutMs) {
     let __stack = [];
@@ -8292,12 +8737,12 @@ class AttachLoop {
       this.#opened.reject(error);
   }
   async #stayAttached() {
-    const { runtime, calls, process: process2, closing: signal, outages, serve } = this.options;
+    const { runtime, closing: signal, outages, serve } = this.options;
     for (let failures = 0;!signal.aborted; failures++) {
       const began = runtime.clock.now();
       let isRefused = false;
       try {
-        const node = await calls.attach({ process: process2 }, { timeoutMs: ATTACH_MS, signal });
+        const node = await this.#attach();
         if (!signal.aborted)
           await serve(node);
         if (runtime.clock.now() - began > ATTACH_MS)
@@ -8310,12 +8755,33 @@ class AttachLoop {
       await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
     }
   }
+  async #attach() {
+    const { calls, process: process2, steps, logger, closing: signal } = this.options;
+    const call = { timeoutMs: ATTACH_MS, signal };
+    if (steps === undefined)
+      return await calls.attach({ process: process2 }, call);
+    const node = await calls.attach({ process: process2, stateHandlers: stateHandlersOf(steps) }, call);
+    if (node.runsSteps === true)
+      return node;
+    await calls.detach({ attachment: node.attachment }, call).catch((error) => {
+      logger.debug("an unused attachment is left to expire", errorFields(error));
+    });
+    const message = "attach: the node is older than 0.6.0, and runs no keyStates: update the node";
+    throw new HedgerowError("not_supported", message);
+  }
   #noNodeError(waitMs) {
     const cause = this.#lastFailure ?? undefined;
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
     const fix = "start one with --attach, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
+}
+function stateHandlersOf(steps) {
+  const handlers = steps.prefixes.map((prefix) => {
+    const timeoutMs = steps.alarmTimeoutMs(prefix);
+    return { prefix, handlesAlarm: timeoutMs !== null, alarmTimeoutMs: timeoutMs ?? 0 };
+  });
+  return { handlers };
 }
 function isTemporary2(error) {
   return mayRepeat(error, "read") || error.code === "claim_lost";
@@ -8626,11 +9092,15 @@ class ResultSender {
   }
   #takeBatch() {
     let bytes = 0;
-    const end = this.#waiting.findIndex(({ result }, index) => {
+    const end = this.#waiting.findIndex(({ result, rejection, change }, index) => {
       if (result.case === "reply")
         bytes += result.value.length;
       if (result.case === "failure")
         bytes += utf8Length(result.value);
+      if (rejection !== undefined)
+        bytes += utf8Length(rejection.code + rejection.text);
+      if (change?.state !== undefined)
+        bytes += utf8Length(change.state);
       return index === MAX_RESULTS || index > 0 && bytes > MAX_BYTES3;
     });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
@@ -8651,10 +9121,12 @@ class ResultSender {
     }
   }
 }
-function withoutReply({ number, result }) {
+function withoutReply(refused) {
+  const { number, result, change } = refused;
   if (result.case !== "reply")
-    return { number, result };
-  const value = "the reply is too large for a proxy before the node: attach without the proxy";
+    return refused;
+  const what = change === undefined ? "the reply" : "the step's result";
+  const value = `${what} is too large for a proxy before the node: attach without the proxy`;
   return { number, result: { case: "failure", value } };
 }
 
@@ -8823,7 +9295,7 @@ class ClientAttachment {
       this.#open.set(number, operation);
       const result = await handle({ delivery, grant, operation });
       this.#open.delete(number);
-      this.#results.add({ number, result });
+      this.#results.add({ number, ...result });
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {
@@ -8831,6 +9303,9 @@ class ClientAttachment {
     }
   }
 }
+
+// src/client/attach/delivery-runner.ts
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 
 // src/observe/program-sdk.ts
 var REGISTRY = Symbol.for("opentelemetry.js.api.1");
@@ -8856,7 +9331,7 @@ var HANDLER_NAMES = {
   [2 /* BROADCAST */]: "onBroadcast",
   [3 /* KEY */]: "onKey"
 };
-var REFUSED = { case: "refused", value: true };
+var REFUSED = { result: { case: "refused", value: true } };
 
 class DeliveryRunner {
   handlers;
@@ -8864,7 +9339,6 @@ class DeliveryRunner {
   logger;
   #keys = new KeyedMutex("keys");
   #running = new AsyncContext;
-  #utf8 = new TextEncoder;
   #handling = new CallGate;
   #isStopped = false;
   constructor(handlers, work, logger) {
@@ -8896,14 +9370,15 @@ class DeliveryRunner {
       const leaves = [this.#handling.enter(), this.work.enter(), grant?.work.enter()];
       try {
         const begin = () => inProgramTrace(delivery, handle);
-        const reply = await (callers === "" ? begin() : this.#running.run(run, begin));
-        return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
+        const returned = await (callers === "" ? begin() : this.#running.run(run, begin));
+        if (delivery.step !== undefined)
+          return stepResult(open, returned, maxReplyBytes);
+        return replyResult(replyBytesOf(returned), maxReplyBytes);
       } catch (error) {
+        if (isRejected(error) && kind !== 2 /* BROADCAST */)
+          return rejectionResult(error);
         this.#logFailure(open, error);
-        return {
-          case: "failure",
-          value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed()
-        };
+        return failureResult(error);
       } finally {
         run.hasEnded = true;
         for (const leave of leaves)
@@ -8916,8 +9391,8 @@ class DeliveryRunner {
     }
   }
   #handlerOf({ delivery, grant, operation }, run) {
-    const { onSend, onBroadcast, onKey } = this.handlers;
-    const { kind, data, key, id, attempt, from } = delivery;
+    const { onSend, onBroadcast, onKey, steps } = this.handlers;
+    const { kind, data, key, id, attempt, from, step } = delivery;
     const signal = () => run.hasEnded && grant !== null && operation.ended === null ? grant.signal : checkOnRead(operation.signal, () => grant?.signal.aborted);
     const facts = () => ({ timeoutMs: operation.remainingMs(), id, attempt, from });
     const context = () => ({
@@ -8934,15 +9409,21 @@ class DeliveryRunner {
       const fence = { name: grant.name, token: grant.token };
       return onSend && (() => onSend(data, Object.assign(context(), fence)));
     }
-    if (kind !== 3 /* KEY */ || onKey === undefined)
+    if (kind !== 3 /* KEY */)
       return;
-    return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
+    const keyContext = () => Object.assign(grant.ownedKey(key, signal), facts());
+    if (step === undefined)
+      return onKey && (() => onKey(data, keyContext()));
+    if (steps === undefined)
+      return () => Promise.reject(noStepHandlerError(step.prefix, "handlers"));
+    return () => steps.run(stepRequestOf(step, data), keyContext());
   }
   #logFailure({ delivery, operation }, thrown) {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown))
       return;
-    const { kind, key, id } = delivery;
-    const fields = { handler: HANDLER_NAMES[kind], ...key && { key }, id };
+    const { kind, key, id, step } = delivery;
+    const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
+    const fields = { handler: stepHandler ?? HANDLER_NAMES[kind], ...key && { key }, id };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
   async #turnOf(key, operation) {
@@ -8952,15 +9433,28 @@ class DeliveryRunner {
       return null;
     }
   }
-  #replyBytes(reply, maxBytes) {
-    if (reply !== undefined && typeof reply !== "string" && !isBytes(reply)) {
-      const fix = "return a string, a Uint8Array or nothing";
-      throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
-    }
-    const bytes = isBytes(reply) ? new Uint8Array(reply) : this.#utf8.encode(reply ?? "");
-    checkBytes("reply", bytes, maxBytes);
-    return bytes;
-  }
+}
+function stepRequestOf({ prefix, state, isAlarm, alarmTime }, data) {
+  const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
+  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt };
+}
+function stepResult({ grant, operation }, { reply, state, alarmInMs, cancelAlarm = false, delete: deletes = false }, maxReplyBytes) {
+  const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
+  if (reason !== null)
+    return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
+  const change = { state, alarmInMs, cancelAlarm, delete: deletes };
+  return { ...replyResult(reply, maxReplyBytes), change };
+}
+function replyResult(value, maxBytes) {
+  checkBytes("reply", value, maxBytes);
+  return { result: { case: "reply", value } };
+}
+function rejectionResult({ message, code, text }) {
+  return { result: { case: "failure", value: message }, rejection: { code, text } };
+}
+function failureResult(thrown) {
+  const value = messageOf(thrown).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed();
+  return { result: { case: "failure", value } };
 }
 
 // src/portable/abandoned-handlers.ts
@@ -9092,7 +9586,8 @@ class OfferedRoles {
     this.handlers = handlers;
     this.logger = logger;
     this.onChange = onChange;
-    this.#users = { leads: handlers.onSend ? 1 : 0, owns: handlers.onKey ? 1 : 0 };
+    const { onSend, onKey, steps } = handlers;
+    this.#users = { leads: onSend ? 1 : 0, owns: onKey || steps ? 1 : 0 };
   }
   offerTo(node) {
     const { onSend, onBroadcast, onKey } = this.handlers;
@@ -9248,6 +9743,7 @@ class AttachedMember {
       outages: this.#outages,
       calls,
       process: process2,
+      steps: handlers.steps,
       closing: this.#closing.signal,
       serve: (node) => this.#serve(node)
     });
@@ -9528,11 +10024,13 @@ class AttachedCluster extends RemoteCluster {
   };
 }
 function handlersWithNode(handlers, node) {
-  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  const { onSend, onBroadcast, onKey, keyStates = {}, onGap } = handlers;
+  const steps = new KeyStateRunner("attach: keyStates", keyStates, () => node);
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
     onKey: onKey && ((data, context) => onKey(data, addNode(context, node))),
+    steps: steps.prefixes.length > 0 ? steps : undefined,
     onGap
   };
 }
@@ -10115,7 +10613,7 @@ function reasonOf2(thrown) {
 }
 
 // src/portable/message-data.ts
-var utf83 = new TextDecoder("utf-8", { ignoreBOM: true });
+var utf84 = new TextDecoder("utf-8", { ignoreBOM: true });
 function textOf2(data) {
   checkArguments("textOf", { data });
   return decode(data);
@@ -10130,7 +10628,11 @@ function jsonOf(data) {
   }
 }
 function decode(data) {
-  return typeof data === "string" ? data : utf83.decode(data);
+  return typeof data === "string" ? data : utf84.decode(data);
+}
+// src/portable/key-state.ts
+function keyState(handlers) {
+  return handlers;
 }
 // src/client/node.ts
 var NODE = {
@@ -10148,6 +10650,15 @@ export {
   AcquireRunResponseSchema,
   AcquireSemaphoreRequestSchema,
   AcquireSemaphoreResponseSchema,
+  AddStatePrefixRequestSchema,
+  AddStatePrefixResponseSchema,
+  AlarmCountsRequestSchema,
+  AlarmCountsResponseSchema,
+  AlarmPhase,
+  AlarmPhaseSchema,
+  AlarmStatusSchema,
+  AlarmsRequestSchema,
+  AlarmsResponseSchema,
   AttachReportSchema,
   AttachRequestSchema,
   AttachResponseSchema,
@@ -10223,6 +10734,7 @@ export {
   OwnerResponseSchema,
   PauseScheduleRequestSchema,
   PauseScheduleResponseSchema,
+  PrefixAlarmsSchema,
   ProcessLimitsSchema,
   ProcessRolesSchema,
   ProcessStatusSchema,
@@ -10232,16 +10744,22 @@ export {
   PurgeResponseSchema,
   PutRequestSchema,
   PutResponseSchema,
+  Rejected,
+  RejectionSchema,
   ReleaseLockRequestSchema,
   ReleaseLockResponseSchema,
   ReleaseSemaphoreRequestSchema,
   ReleaseSemaphoreResponseSchema,
+  RemoveStatePrefixRequestSchema,
+  RemoveStatePrefixResponseSchema,
   RenewAttachmentRequestSchema,
   RenewAttachmentResponseSchema,
   RenewRunRequestSchema,
   RenewRunResponseSchema,
   ResumeScheduleRequestSchema,
   ResumeScheduleResponseSchema,
+  RetryAlarmsRequestSchema,
+  RetryAlarmsResponseSchema,
   RevokeLockRequestSchema,
   RevokeLockResponseSchema,
   RevokePermitRequestSchema,
@@ -10272,10 +10790,16 @@ export {
   SpillTierSchema,
   SpillWriteRequestSchema,
   SpillWriteResponseSchema,
+  StateHandlerSchema,
+  StateHandlersSchema,
+  StatePrefixesRequestSchema,
+  StatePrefixesResponseSchema,
   StatusRequestSchema,
   StatusResponseSchema,
+  StepChangeSchema,
   StepDownRequestSchema,
   StepDownResponseSchema,
+  StepInputSchema,
   StreamBroadcastOpenSchema,
   StreamBroadcastRequestSchema,
   StreamBroadcastResponseSchema,
@@ -10304,6 +10828,7 @@ export {
   createClient,
   file_hedgerow_v1_hedgerow,
   jsonOf,
+  keyState,
   silentLogger,
   textOf2 as textOf
 };

@@ -503,6 +503,10 @@ declare const ERROR_CODES: {
     readonly handler_failed: {
         readonly http: 500;
     };
+    /** The application's handler has refused the message, which was not done. `rejection` has its code and text. */
+    readonly rejected: {
+        readonly http: 409;
+    };
     /** Too many calls are waiting. Nothing was done. */
     readonly overloaded: {
         readonly http: 503;
@@ -561,13 +565,22 @@ interface ErrorExtras {
     readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords$1 | undefined;
+    /** For `rejected`: the handler's code and text. */
+    readonly rejection?: Rejection$1 | undefined;
+}
+/** A handler's refusal of a message. */
+interface Rejection$1 {
+    /** The handler's own code, such as `not_your_turn`. */
+    readonly code: string;
+    /** The handler's text for people; empty if it gave none. */
+    readonly text: string;
 }
 /** Record indices from `from` up to, but not including, `to`. */
 interface LostRecords$1 {
     readonly from: number;
     readonly to: number;
 }
-/** Hedgerow's only error class. Distinguish errors by `code`, never by message. */
+/** The class of all errors of Hedgerow's calls. Distinguish errors by `code`, never by message. */
 declare class HedgerowError extends Error {
     readonly code: ErrorCode;
     readonly name = "HedgerowError";
@@ -576,6 +589,7 @@ declare class HedgerowError extends Error {
     readonly current: string | undefined;
     readonly key: string | undefined;
     readonly lost: LostRecords$1 | undefined;
+    readonly rejection?: Rejection$1 | undefined;
     constructor(code: ErrorCode, message: string, extras?: ErrorExtras);
     /**
      * Whether `error` is a HedgerowError with one of `codes`. Without `codes`, any code counts.
@@ -593,6 +607,22 @@ declare class HedgerowError extends Error {
      * await node.send("hello").catch((error) => console.log(HedgerowError.from(error).code));
      */
     static from(error: unknown): HedgerowError;
+}
+/**
+ * Throw this in `onKey`, `onSend` or a state's `onMessage` to refuse the message. The sender gets a HedgerowError with
+ * the code `rejected`, whose `rejection` has this `code` and `text`. Logs and alerts do not count it as a failure.
+ *
+ * `code` has 1 to 64 letters, digits, `_`, `-` and `.`; another one throws `invalid_argument`. `text` is cut to 500
+ * characters.
+ *
+ * @example
+ * throw new Rejected("not_your_turn", "wait for the other player");
+ */
+declare class Rejected extends Error implements Rejection$1 {
+    readonly name = "Rejected";
+    readonly code: string;
+    readonly text: string;
+    constructor(code: string, text?: string);
 }
 
 interface WatchOptions {
@@ -680,7 +710,7 @@ interface ScheduledRun {
 }
 type ScheduledJob = (run: ScheduledRun) => unknown;
 interface ScheduleOptions {
-    /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default: the zone of the process. */
+    /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the process's zone. */
     readonly timeZone?: string | undefined;
     /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
     readonly attempts?: number | undefined;
@@ -888,8 +918,9 @@ interface Cluster extends AsyncDisposable {
     /**
      * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages show
      * one snapshot, except that `noAppend` keys have their newest value, and purged keys are left out. Throws `expired`
-     * if versions of the snapshot may have been deleted, which with `keepVersions` or `keepAge` happens after 50 s.
-     * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
+     * if versions of the snapshot may have been deleted, which with `keepVersions` or `keepAge` happens after 50 s, and
+     * under a state prefix after a minute. Throws `not_supported` on a PostgreSQL table that still needs
+     * `hedgerow schema apply`.
      *
      * @example
      * let pageToken: string | null = "";
@@ -907,7 +938,8 @@ interface Cluster extends AsyncDisposable {
      * `get(key, { limit: 1 })`, or "" if the key has none.
      *
      * Each `noAppend` put counts as a new version, but the watch may skip a value that was already replaced. Versions
-     * that another cluster or program wrote arrive within the sync interval, maximum 30 s.
+     * that another cluster or program wrote arrive within the sync interval, maximum 30 s. Under a state prefix a
+     * watch that is a minute late skips the trimmed versions, also `fromId`, and continues with those that are left.
      *
      * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
      * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
@@ -1062,6 +1094,9 @@ interface Cluster extends AsyncDisposable {
      * schedule uses a lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The
      * returned function ends the schedule on this node, as stopping the node would. A second declaration of a name on one
      * node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
+     *
+     * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
+     * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
      *
      * @example
      * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
@@ -1297,7 +1332,7 @@ interface ClusterMember extends Cluster, Pick<KeyOwners, "owned" | "observeOwned
 
 /** A reply of at most 4 MiB. A handler that returns nothing gives an empty reply. */
 type HandlerReply = Bytes | undefined | void;
-/** Handles one message and returns the reply. If it throws, the sender gets `handler_failed`. */
+/** Handles one message and returns the reply. If it throws, the sender gets `handler_failed`, or `rejected` after `Rejected`. */
 type Handler<Context = HandlerContext> = (data: Uint8Array, context: Context) => HandlerReply | Promise<HandlerReply>;
 /** The context of `onBroadcast`, and the common part of all handlers' contexts. */
 interface HandlerContext<Node = ClusterMember> extends MessageContext {
@@ -1320,11 +1355,61 @@ interface SendContext<Node = ClusterMember> extends HandlerContext<Node> {
  */
 type KeyContext<Node = ClusterMember> = OwnedKey & HandlerContext<Node>;
 
+/** The handlers of states, by the prefix of their keys. */
+type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Node>>>;
+/**
+ * The handlers for the keys under one prefix. Each key has one state and one alarm. A handler changes `state` in place.
+ * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
+ */
+interface KeyState<State extends object, Node = ClusterMember> {
+    /** The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. */
+    readonly initial: State;
+    /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
+    readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node>) => HandlerReply | Promise<HandlerReply>;
+    /** Handles the key's alarm, at least once. After a throw it runs again, up to 10 attempts in all. */
+    readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
+    /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
+    readonly alarmTimeoutMs?: number | undefined;
+}
+/** One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. */
+interface KeyStep<Node = ClusterMember> {
+    readonly key: string;
+    /** Number of the attempt of this message or alarm, from 1. */
+    readonly attempt: number;
+    /** Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. */
+    readonly signal: AbortSignal;
+    /** Time of the alarm that was pending when the step began; null if there was none, and in `onAlarm`. */
+    readonly alarmTime: Date | null;
+    /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
+    readonly node: Node;
+    /**
+     * Calls `onAlarm` in `delayMs` milliseconds, in place of a pending alarm. Throws `invalid_argument` without `onAlarm`.
+     *
+     * @example
+     * step.setAlarm(20_000);
+     */
+    setAlarm(delayMs: number): void;
+    /**
+     * Removes the key's alarm.
+     *
+     * @example
+     * step.cancelAlarm();
+     */
+    cancelAlarm(): void;
+    /**
+     * Deletes the key's state and alarm. The next message begins with the initial state.
+     *
+     * @example
+     * step.delete();
+     */
+    delete(): void;
+}
+
 /**
  * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
  * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
- * a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active and the
- * others stand by.
+ * `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active
+ * and the others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
@@ -1358,7 +1443,7 @@ interface AttachedSharder {
      */
     lookup(key: string, count: number, view?: ShardView, options?: CallOptions): Promise<MemberInfo[]>;
 }
-/** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`. */
+/** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`, or `rejected` after `Rejected`. */
 interface AttachHandlers {
     /** Handles `send` while this process leads. Its context is the leader's fence. */
     readonly onSend?: Handler<SendContext<AttachedNode>> | undefined;
@@ -1366,6 +1451,11 @@ interface AttachHandlers {
     readonly onBroadcast?: Handler<HandlerContext<AttachedNode>> | undefined;
     /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
     readonly onKey?: Handler<KeyContext<AttachedNode>> | undefined;
+    /**
+     * Handles `sendToOwner` and the alarms for the keys under these prefixes, in place of `onKey`. Each prefix must be a
+     * state prefix of the cluster, as by a node's `--state-prefix`.
+     */
+    readonly keyStates?: KeyStates<AttachedNode> | undefined;
     /** Called when this process may have missed a broadcast. Drop your caches here. */
     readonly onGap?: (() => unknown) | undefined;
 }
@@ -1386,6 +1476,22 @@ declare function textOf(data: Bytes): string;
  * const { total } = jsonOf<{ total: number }>(await cluster.send(JSON.stringify({ add: 1 })));
  */
 declare function jsonOf<T = unknown>(data: Bytes): T;
+
+/**
+ * Declares the handlers for the keys under a prefix, for the option `keyStates`. It returns its argument, and only infers
+ * the type of the state from `initial`. Name the type, as in `keyState<Game>`, if a field starts as null or empty.
+ *
+ * @example
+ * const counters = keyState({
+ *   initial: { count: 0 },
+ *   onMessage(counter, _data, step) {
+ *     step.setAlarm(60_000);
+ *     return String(++counter.count);
+ *   },
+ *   onAlarm: (_counter, step) => step.delete(),
+ * });
+ */
+declare function keyState<State extends object, Node = ClusterMember>(handlers: KeyState<State, Node>): KeyState<State, Node>;
 
 /**
  * Describes the file hedgerow/v1/hedgerow.proto.
@@ -4221,6 +4327,295 @@ type ShardOwner = Message<"hedgerow.v1.ShardOwner"> & {
  */
 declare const ShardOwnerSchema: GenMessage<ShardOwner>;
 /**
+ * @generated from message hedgerow.v1.StatePrefixesRequest
+ */
+type StatePrefixesRequest = Message<"hedgerow.v1.StatePrefixesRequest"> & {};
+/**
+ * Describes the message hedgerow.v1.StatePrefixesRequest.
+ * Use `create(StatePrefixesRequestSchema)` to create a new message.
+ */
+declare const StatePrefixesRequestSchema: GenMessage<StatePrefixesRequest>;
+/**
+ * @generated from message hedgerow.v1.StatePrefixesResponse
+ */
+type StatePrefixesResponse = Message<"hedgerow.v1.StatePrefixesResponse"> & {
+    /**
+     * The prefixes, sorted.
+     *
+     * @generated from field: repeated string prefixes = 1;
+     */
+    prefixes: string[];
+};
+/**
+ * Describes the message hedgerow.v1.StatePrefixesResponse.
+ * Use `create(StatePrefixesResponseSchema)` to create a new message.
+ */
+declare const StatePrefixesResponseSchema: GenMessage<StatePrefixesResponse>;
+/**
+ * @generated from message hedgerow.v1.AddStatePrefixRequest
+ */
+type AddStatePrefixRequest = Message<"hedgerow.v1.AddStatePrefixRequest"> & {
+    /**
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Confirms that the older versions of existing keys may be deleted.
+     *
+     * @generated from field: bool trim_history = 2;
+     */
+    trimHistory: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.AddStatePrefixRequest.
+ * Use `create(AddStatePrefixRequestSchema)` to create a new message.
+ */
+declare const AddStatePrefixRequestSchema: GenMessage<AddStatePrefixRequest>;
+/**
+ * @generated from message hedgerow.v1.AddStatePrefixResponse
+ */
+type AddStatePrefixResponse = Message<"hedgerow.v1.AddStatePrefixResponse"> & {
+    /**
+     * False if the prefix existed already.
+     *
+     * @generated from field: bool added = 1;
+     */
+    added: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.AddStatePrefixResponse.
+ * Use `create(AddStatePrefixResponseSchema)` to create a new message.
+ */
+declare const AddStatePrefixResponseSchema: GenMessage<AddStatePrefixResponse>;
+/**
+ * @generated from message hedgerow.v1.RemoveStatePrefixRequest
+ */
+type RemoveStatePrefixRequest = Message<"hedgerow.v1.RemoveStatePrefixRequest"> & {
+    /**
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+};
+/**
+ * Describes the message hedgerow.v1.RemoveStatePrefixRequest.
+ * Use `create(RemoveStatePrefixRequestSchema)` to create a new message.
+ */
+declare const RemoveStatePrefixRequestSchema: GenMessage<RemoveStatePrefixRequest>;
+/**
+ * @generated from message hedgerow.v1.RemoveStatePrefixResponse
+ */
+type RemoveStatePrefixResponse = Message<"hedgerow.v1.RemoveStatePrefixResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.RemoveStatePrefixResponse.
+ * Use `create(RemoveStatePrefixResponseSchema)` to create a new message.
+ */
+declare const RemoveStatePrefixResponseSchema: GenMessage<RemoveStatePrefixResponse>;
+/**
+ * @generated from message hedgerow.v1.AlarmCountsRequest
+ */
+type AlarmCountsRequest = Message<"hedgerow.v1.AlarmCountsRequest"> & {};
+/**
+ * Describes the message hedgerow.v1.AlarmCountsRequest.
+ * Use `create(AlarmCountsRequestSchema)` to create a new message.
+ */
+declare const AlarmCountsRequestSchema: GenMessage<AlarmCountsRequest>;
+/**
+ * @generated from message hedgerow.v1.AlarmCountsResponse
+ */
+type AlarmCountsResponse = Message<"hedgerow.v1.AlarmCountsResponse"> & {
+    /**
+     * One element for each state prefix, sorted.
+     *
+     * @generated from field: repeated hedgerow.v1.PrefixAlarms prefixes = 1;
+     */
+    prefixes: PrefixAlarms[];
+    /**
+     * Whether the counts are inexact: the leader still reads the alarms, or has too many to keep all in memory.
+     *
+     * @generated from field: bool partial = 2;
+     */
+    partial: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.AlarmCountsResponse.
+ * Use `create(AlarmCountsResponseSchema)` to create a new message.
+ */
+declare const AlarmCountsResponseSchema: GenMessage<AlarmCountsResponse>;
+/**
+ * The alarms under one state prefix.
+ *
+ * @generated from message hedgerow.v1.PrefixAlarms
+ */
+type PrefixAlarms = Message<"hedgerow.v1.PrefixAlarms"> & {
+    /**
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Number of alarms that will ring, including the late ones.
+     *
+     * @generated from field: uint32 pending = 2;
+     */
+    pending: number;
+    /**
+     * Number of alarms that have been due for over 10 seconds, and whose handlers do not run.
+     *
+     * @generated from field: uint32 late = 3;
+     */
+    late: number;
+    /**
+     * Number of alarms that ring no more until RetryAlarms.
+     *
+     * @generated from field: uint32 failed = 4;
+     */
+    failed: number;
+};
+/**
+ * Describes the message hedgerow.v1.PrefixAlarms.
+ * Use `create(PrefixAlarmsSchema)` to create a new message.
+ */
+declare const PrefixAlarmsSchema: GenMessage<PrefixAlarms>;
+/**
+ * @generated from message hedgerow.v1.AlarmsRequest
+ */
+type AlarmsRequest = Message<"hedgerow.v1.AlarmsRequest"> & {
+    /**
+     * Only the alarms of keys that begin with this text. Empty: all.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Only the alarms in one of these phases. Empty: all.
+     *
+     * @generated from field: repeated hedgerow.v1.AlarmPhase phases = 2;
+     */
+    phases: AlarmPhase[];
+    /**
+     * `next` of the previous page. Empty: the first page.
+     *
+     * @generated from field: string after = 3;
+     */
+    after: string;
+    /**
+     * Maximum alarms in the response, at most 1,000. 0: 100.
+     *
+     * @generated from field: uint32 limit = 4;
+     */
+    limit: number;
+};
+/**
+ * Describes the message hedgerow.v1.AlarmsRequest.
+ * Use `create(AlarmsRequestSchema)` to create a new message.
+ */
+declare const AlarmsRequestSchema: GenMessage<AlarmsRequest>;
+/**
+ * @generated from message hedgerow.v1.AlarmsResponse
+ */
+type AlarmsResponse = Message<"hedgerow.v1.AlarmsResponse"> & {
+    /**
+     * The alarms. A page may be short or empty although more pages follow.
+     *
+     * @generated from field: repeated hedgerow.v1.AlarmStatus alarms = 1;
+     */
+    alarms: AlarmStatus[];
+    /**
+     * Pass this as `after` for the next page. Empty: this is the last page.
+     *
+     * @generated from field: string next = 2;
+     */
+    next: string;
+};
+/**
+ * Describes the message hedgerow.v1.AlarmsResponse.
+ * Use `create(AlarmsResponseSchema)` to create a new message.
+ */
+declare const AlarmsResponseSchema: GenMessage<AlarmsResponse>;
+/**
+ * The alarm of one key.
+ *
+ * @generated from message hedgerow.v1.AlarmStatus
+ */
+type AlarmStatus = Message<"hedgerow.v1.AlarmStatus"> & {
+    /**
+     * The key of the state.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * @generated from field: hedgerow.v1.AlarmPhase phase = 2;
+     */
+    phase: AlarmPhase;
+    /**
+     * Time of the next attempt. Absent if the alarm has failed.
+     *
+     * @generated from field: google.protobuf.Timestamp time = 3;
+     */
+    time?: Timestamp | undefined;
+    /**
+     * Number of attempts that have begun.
+     *
+     * @generated from field: uint32 attempts = 4;
+     */
+    attempts: number;
+    /**
+     * The error of the last failed attempt. Empty: none.
+     *
+     * @generated from field: string error = 5;
+     */
+    error: string;
+};
+/**
+ * Describes the message hedgerow.v1.AlarmStatus.
+ * Use `create(AlarmStatusSchema)` to create a new message.
+ */
+declare const AlarmStatusSchema: GenMessage<AlarmStatus>;
+/**
+ * @generated from message hedgerow.v1.RetryAlarmsRequest
+ */
+type RetryAlarmsRequest = Message<"hedgerow.v1.RetryAlarmsRequest"> & {
+    /**
+     * Only the alarms of keys that begin with this text. Empty: all.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * `next` of the previous page. Empty: the first page.
+     *
+     * @generated from field: string after = 2;
+     */
+    after: string;
+};
+/**
+ * Describes the message hedgerow.v1.RetryAlarmsRequest.
+ * Use `create(RetryAlarmsRequestSchema)` to create a new message.
+ */
+declare const RetryAlarmsRequestSchema: GenMessage<RetryAlarmsRequest>;
+/**
+ * @generated from message hedgerow.v1.RetryAlarmsResponse
+ */
+type RetryAlarmsResponse = Message<"hedgerow.v1.RetryAlarmsResponse"> & {
+    /**
+     * Number of alarms that this call has made due.
+     *
+     * @generated from field: uint32 retried = 1;
+     */
+    retried: number;
+    /**
+     * Pass this as `after` for the next page. Empty: this is the last page.
+     *
+     * @generated from field: string next = 2;
+     */
+    next: string;
+};
+/**
+ * Describes the message hedgerow.v1.RetryAlarmsResponse.
+ * Use `create(RetryAlarmsResponseSchema)` to create a new message.
+ */
+declare const RetryAlarmsResponseSchema: GenMessage<RetryAlarmsResponse>;
+/**
  * @generated from message hedgerow.v1.SchedulesRequest
  */
 type SchedulesRequest = Message<"hedgerow.v1.SchedulesRequest"> & {};
@@ -4528,7 +4923,7 @@ type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
      */
     name: string;
     /**
-     * Five fields, as in `30 2 * * *`, or a name such as `@hourly`.
+     * Five fields, as in `30 2 * * *` or `0 0 L * *`; a name such as `@hourly`; or an interval such as `@every 30s`.
      *
      * @generated from field: string cron = 2;
      */
@@ -5234,12 +5629,60 @@ type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
      * @generated from field: string process = 1;
      */
     process: string;
+    /**
+     * The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
+     *
+     * @generated from field: hedgerow.v1.StateHandlers state_handlers = 2;
+     */
+    stateHandlers?: StateHandlers | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AttachRequest.
  * Use `create(AttachRequestSchema)` to create a new message.
  */
 declare const AttachRequestSchema: GenMessage<AttachRequest>;
+/**
+ * @generated from message hedgerow.v1.StateHandlers
+ */
+type StateHandlers = Message<"hedgerow.v1.StateHandlers"> & {
+    /**
+     * @generated from field: repeated hedgerow.v1.StateHandler handlers = 1;
+     */
+    handlers: StateHandler[];
+};
+/**
+ * Describes the message hedgerow.v1.StateHandlers.
+ * Use `create(StateHandlersSchema)` to create a new message.
+ */
+declare const StateHandlersSchema: GenMessage<StateHandlers>;
+/**
+ * A process's handler for the keys under one state prefix. It gets steps while the process has the role `owns`.
+ *
+ * @generated from message hedgerow.v1.StateHandler
+ */
+type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
+    /**
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Whether the handler takes alarms. Otherwise they wait for a process that does.
+     *
+     * @generated from field: bool handles_alarm = 2;
+     */
+    handlesAlarm: boolean;
+    /**
+     * Milliseconds after which an alarm's attempt is canceled, and counts as failed. 0: 30,000.
+     *
+     * @generated from field: uint32 alarm_timeout_ms = 3;
+     */
+    alarmTimeoutMs: number;
+};
+/**
+ * Describes the message hedgerow.v1.StateHandler.
+ * Use `create(StateHandlerSchema)` to create a new message.
+ */
+declare const StateHandlerSchema: GenMessage<StateHandler>;
 /**
  * @generated from message hedgerow.v1.AttachResponse
  */
@@ -5292,6 +5735,12 @@ type AttachResponse = Message<"hedgerow.v1.AttachResponse"> & {
      * @generated from field: uint32 max_message_bytes = 8;
      */
     maxMessageBytes: number;
+    /**
+     * True confirms AttachRequest.state_handlers. An older node ignores them: detach, and own no keys there.
+     *
+     * @generated from field: optional bool runs_steps = 9;
+     */
+    runsSteps?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AttachResponse.
@@ -5647,12 +6096,115 @@ type Delivery = Message<"hedgerow.v1.Delivery"> & {
      * @generated from field: string tracestate = 13;
      */
     tracestate: string;
+    /**
+     * Present for a key under a state prefix. The delivery is then for that prefix's StateHandler.
+     *
+     * @generated from field: hedgerow.v1.StepInput step = 14;
+     */
+    step?: StepInput | undefined;
 };
 /**
  * Describes the message hedgerow.v1.Delivery.
  * Use `create(DeliverySchema)` to create a new message.
  */
 declare const DeliverySchema: GenMessage<Delivery>;
+/**
+ * What a handler of states gets besides the message.
+ *
+ * @generated from message hedgerow.v1.StepInput
+ */
+type StepInput = Message<"hedgerow.v1.StepInput"> & {
+    /**
+     * The state prefix.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * The key's stored value, which should be a JSON object. Absent: the key has no state.
+     *
+     * @generated from field: optional string state = 2;
+     */
+    state?: string | undefined;
+    /**
+     * Whether the key's alarm rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+     *
+     * @generated from field: bool is_alarm = 3;
+     */
+    isAlarm: boolean;
+    /**
+     * Time of the key's pending alarm. Absent if there is none, if it has failed, and while it rings.
+     *
+     * @generated from field: google.protobuf.Timestamp alarm_time = 4;
+     */
+    alarmTime?: Timestamp | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.StepInput.
+ * Use `create(StepInputSchema)` to create a new message.
+ */
+declare const StepInputSchema: GenMessage<StepInput>;
+/**
+ * What a step changes. The node commits all of it before the sender gets the reply.
+ *
+ * @generated from message hedgerow.v1.StepChange
+ */
+type StepChange = Message<"hedgerow.v1.StepChange"> & {
+    /**
+     * The new state: a JSON object of at most 64 KiB. Absent: unchanged. A step that sets the alarm of a key without a
+     * state must give one.
+     *
+     * @generated from field: optional string state = 1;
+     */
+    state?: string | undefined;
+    /**
+     * Sets the alarm to this many milliseconds from now, in place of a pending one.
+     *
+     * @generated from field: optional double alarm_in_ms = 2;
+     */
+    alarmInMs?: number | undefined;
+    /**
+     * Removes the alarm. An alarm that rings is removed anyway, unless the step sets a new one.
+     *
+     * @generated from field: bool cancel_alarm = 3;
+     */
+    cancelAlarm: boolean;
+    /**
+     * Deletes the state and the alarm. Excludes the other fields.
+     *
+     * @generated from field: bool delete = 4;
+     */
+    delete: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.StepChange.
+ * Use `create(StepChangeSchema)` to create a new message.
+ */
+declare const StepChangeSchema: GenMessage<StepChange>;
+/**
+ * A handler's refusal of a message.
+ *
+ * @generated from message hedgerow.v1.Rejection
+ */
+type Rejection = Message<"hedgerow.v1.Rejection"> & {
+    /**
+     * The handler's own code, such as `not_your_turn`: 1 to 64 letters, digits, `_`, `-` and `.`.
+     *
+     * @generated from field: string code = 1;
+     */
+    code: string;
+    /**
+     * The handler's text for people. Maximum 500 characters.
+     *
+     * @generated from field: string text = 2;
+     */
+    text: string;
+};
+/**
+ * Describes the message hedgerow.v1.Rejection.
+ * Use `create(RejectionSchema)` to create a new message.
+ */
+declare const RejectionSchema: GenMessage<Rejection>;
 /**
  * @generated from message hedgerow.v1.FinishDeliveriesRequest
  */
@@ -5664,7 +6216,7 @@ type FinishDeliveriesRequest = Message<"hedgerow.v1.FinishDeliveriesRequest"> & 
      */
     attachment: string;
     /**
-     * Maximum 256 results. Their replies together have at most 256 KiB, unless there is only one.
+     * Maximum 256 results. Their replies and states together have at most 256 KiB, unless there is only one.
      *
      * @generated from field: repeated hedgerow.v1.DeliveryResult results = 2;
      */
@@ -5716,6 +6268,18 @@ type DeliveryResult = Message<"hedgerow.v1.DeliveryResult"> & {
         case: undefined;
         value?: undefined;
     };
+    /**
+     * With `failure`: the handler has rejected the message, and the sender gets `rejected`. An older node ignores this.
+     *
+     * @generated from field: hedgerow.v1.Rejection rejection = 5;
+     */
+    rejection?: Rejection | undefined;
+    /**
+     * With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
+     *
+     * @generated from field: hedgerow.v1.StepChange change = 6;
+     */
+    change?: StepChange | undefined;
 };
 /**
  * Describes the message hedgerow.v1.DeliveryResult.
@@ -5859,6 +6423,12 @@ type ErrorDetail = Message<"hedgerow.v1.ErrorDetail"> & {
      * @generated from field: string key = 8;
      */
     key: string;
+    /**
+     * For `rejected`: the handler's code and text.
+     *
+     * @generated from field: hedgerow.v1.Rejection rejection = 9;
+     */
+    rejection?: Rejection | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ErrorDetail.
@@ -5889,6 +6459,37 @@ type LostRecords = Message<"hedgerow.v1.LostRecords"> & {
  * Use `create(LostRecordsSchema)` to create a new message.
  */
 declare const LostRecordsSchema: GenMessage<LostRecords>;
+/**
+ * @generated from enum hedgerow.v1.AlarmPhase
+ */
+declare enum AlarmPhase {
+    /**
+     * @generated from enum value: ALARM_PHASE_UNSPECIFIED = 0;
+     */
+    UNSPECIFIED = 0,
+    /**
+     * The alarm will ring, and is not late.
+     *
+     * @generated from enum value: ALARM_PHASE_PENDING = 1;
+     */
+    PENDING = 1,
+    /**
+     * The alarm has been due for over 10 seconds, and its handler does not run.
+     *
+     * @generated from enum value: ALARM_PHASE_LATE = 2;
+     */
+    LATE = 2,
+    /**
+     * The alarm rings no more until RetryAlarms.
+     *
+     * @generated from enum value: ALARM_PHASE_FAILED = 3;
+     */
+    FAILED = 3
+}
+/**
+ * Describes the enum hedgerow.v1.AlarmPhase.
+ */
+declare const AlarmPhaseSchema: GenEnum<AlarmPhase>;
 /**
  * The handler that a delivery is for.
  *
@@ -6409,6 +7010,75 @@ declare const HedgerowService: GenService<{
         output: typeof ShardsResponseSchema;
     };
     /**
+     * Lists the prefixes whose keys have a state and an alarm.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.StatePrefixes
+     */
+    statePrefixes: {
+        methodKind: "unary";
+        input: typeof StatePrefixesRequestSchema;
+        output: typeof StatePrefixesResponseSchema;
+    };
+    /**
+     * Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
+     * repeated call changes nothing.
+     *
+     * - `invalid_argument`: the prefix is empty, or overlaps another one.
+     * - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.AddStatePrefix
+     */
+    addStatePrefix: {
+        methodKind: "unary";
+        input: typeof AddStatePrefixRequestSchema;
+        output: typeof AddStatePrefixResponseSchema;
+    };
+    /**
+     * Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+     *
+     * - `not_found`: there is no such prefix.
+     * - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RemoveStatePrefix
+     */
+    removeStatePrefix: {
+        methodKind: "unary";
+        input: typeof RemoveStatePrefixRequestSchema;
+        output: typeof RemoveStatePrefixResponseSchema;
+    };
+    /**
+     * Returns the leader's counts of alarms for each state prefix.
+     *
+     * - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.AlarmCounts
+     */
+    alarmCounts: {
+        methodKind: "unary";
+        input: typeof AlarmCountsRequestSchema;
+        output: typeof AlarmCountsResponseSchema;
+    };
+    /**
+     * Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Alarms
+     */
+    alarms: {
+        methodKind: "unary";
+        input: typeof AlarmsRequestSchema;
+        output: typeof AlarmsResponseSchema;
+    };
+    /**
+     * Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RetryAlarms
+     */
+    retryAlarms: {
+        methodKind: "unary";
+        input: typeof RetryAlarmsRequestSchema;
+        output: typeof RetryAlarmsResponseSchema;
+    };
+    /**
      * Lists the schedules of the cluster, each with its next time and its last 10 runs.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.Schedules
@@ -6822,6 +7492,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
+ * With `keyStates` it throws `not_found` if the cluster lacks a prefix, and `not_supported` at a node before 0.6.0.
  * With `background` it returns at once, and throws only `invalid_argument`.
  *
  * @example
@@ -7060,6 +7731,36 @@ type MethodExamples = {
     shards: Methods["shards"];
     /**
      * @example
+     * const { prefixes } = await client.statePrefixes({});
+     */
+    statePrefixes: Methods["statePrefixes"];
+    /**
+     * @example
+     * const { added } = await client.addStatePrefix({ prefix: "games/" });
+     */
+    addStatePrefix: Methods["addStatePrefix"];
+    /**
+     * @example
+     * await client.removeStatePrefix({ prefix: "games/" });
+     */
+    removeStatePrefix: Methods["removeStatePrefix"];
+    /**
+     * @example
+     * for (const { prefix, late, failed } of (await client.alarmCounts({})).prefixes) console.log(prefix, late, failed);
+     */
+    alarmCounts: Methods["alarmCounts"];
+    /**
+     * @example
+     * const { alarms, next } = await client.alarms({ prefix: "games/" });
+     */
+    alarms: Methods["alarms"];
+    /**
+     * @example
+     * const { retried, next } = await client.retryAlarms({ prefix: "games/" });
+     */
+    retryAlarms: Methods["retryAlarms"];
+    /**
+     * @example
      * const { schedules } = await client.schedules({});
      * for (const { name, runs } of schedules) console.log(name, runs[0]?.outcome);
      */
@@ -7197,5 +7898,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeysOptions, KeysRequest, KeysResponse, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };

@@ -1,9 +1,53 @@
 /// <reference lib="esnext.disposable" />
-import { ClusterClient, RunInfo } from './client.js';
+import { Bytes, KeyState, ClusterClient, RunInfo } from './client.js';
+
+interface OfflineKeyOptions<State extends object, Node = unknown> {
+    /** The value of `step.key`. Default "offline". */
+    readonly key?: string | undefined;
+    /** The stored state at the start. Fields that it lacks get their initial values. Default: the key has no state. */
+    readonly state?: Partial<State> | undefined;
+    /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
+    readonly node?: Partial<Node> | undefined;
+}
+/** A key whose state and alarm are in memory. Its steps run one at a time, and their signals never abort. */
+interface OfflineKey<State extends object> {
+    /** A copy of the stored state; null if the key has none. */
+    readonly state: State | null;
+    /** The delay with which the pending alarm was set; null if there is none. It rings only by `ringAlarm`. */
+    readonly alarmInMs: number | null;
+    /**
+     * Runs `onMessage`, stores its changes, and returns its reply. Throws what a sender would get: `rejected`, or
+     * `handler_failed` with the handler's error as its `cause`.
+     *
+     * @example
+     * console.log(textOf(await game.send("x")));
+     */
+    send(data: Bytes): Promise<Uint8Array>;
+    /**
+     * Runs `onAlarm`, and stores its changes. Throws `not_found` without an alarm. After `handler_failed` the alarm stays, and
+     * the next call is its next attempt.
+     *
+     * @example
+     * await game.ringAlarm();
+     */
+    ringAlarm(): Promise<void>;
+}
+/**
+ * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so
+ * its state passes through JSON. Throws `invalid_argument` for invalid handlers or an invalid state.
+ *
+ * @example
+ * const game = offlineKey(games, { state: { player: "o" } });
+ * await game.send("o");
+ * console.log(game.state, game.alarmInMs);
+ */
+declare function offlineKey<State extends object, Node>(handlers: KeyState<State, Node>, options?: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>>): OfflineKey<State>;
 
 interface TestNodeOptions {
     /** Whether a service can attach to the node, lead, and own the keys of 251 shards. Default false. */
     readonly attach?: boolean | undefined;
+    /** The state prefixes, for a service with `keyStates`, such as `["games/"]`. Implies `attach`. */
+    readonly statePrefixes?: readonly string[] | undefined;
     /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
     readonly flags?: readonly string[] | undefined;
 }
@@ -38,6 +82,16 @@ interface TestNode extends AsyncDisposable {
      */
     revokeKey(key: string): Promise<void>;
     /**
+     * Rings a key's alarm now, whatever its time, and resolves when the step of `onAlarm` is stored.
+     *
+     * Throws `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no service
+     * takes the alarm.
+     *
+     * @example
+     * await node.ringAlarm("games/7");
+     */
+    ringAlarm(key: string): Promise<void>;
+    /**
      * Runs a schedule's job once, now, and resolves to the run when it has its `outcome`. A failed job is no error.
      *
      * Throws `not_found` if no service declares the schedule within 3 s, `timeout` if the job has not ended within a
@@ -61,5 +115,5 @@ interface TestNode extends AsyncDisposable {
  */
 declare function startNode(options?: TestNodeOptions): Promise<TestNode>;
 
-export { startNode };
-export type { TestNode, TestNodeOptions };
+export { offlineKey, startNode };
+export type { OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };

@@ -53,7 +53,8 @@ export class StateTrial implements AsyncDisposable {
     const nodes = this.pods.map(
       ({ name, node }) => `${name} at ${node.address}\n${node.stderr.slice(-3_000)}`,
     );
-    return [...nodes, ...this.serving.map(({ report }) => report)].join("\n");
+    const living = this.services.filter(({ isEnding }) => !isEnding);
+    return [...nodes, ...living.map(({ report }) => report)].join("\n");
   }
 
   /** Starts the node, in a pod without a service. */

@@ -51,6 +51,11 @@ const RACES: readonly Race[] = [
       void trial.calls.send(owner, key, { verb: "write" });
       await trial.until("the step begins", () => trial.runs.length > steps);
       await relay.refuse();
+      // An earlier message would wait behind the commit.
+      await trial.until("the other node owns the key", async () => {
+        const answer = await other.pod.node.call<{ token?: string }>("Owner", { key });
+        return answer.ok && answer.value.token;
+      });
       await trial.untilReplied(other, key, { verb: "read" });
       await session.close();
       await relay.accept();

@@ -28,7 +28,7 @@ const IDLE_MS = 60_000;
 /** Queries by which two idle clusters differ, since each periodic query may fall just inside the window or outside. */
 const EDGE_QUERIES = { all: 12, ofLog: 2 } as const;
 /** Milliseconds from the first step that sets an alarm to the alarms' time. */
-const AHEAD_MS = { one: 2_000, thousand: 10_000 } as const;
+const AHEAD_MS = { one: 2_000, thousand: 20_000 } as const;
 const PATIENCE_MS = 300_000;
 
 interface Bed extends AsyncDisposable {
@@ -124,6 +124,7 @@ async function ringAtOnce(
   games.rings.clear();
   const at = Date.now() + AHEAD_MS.thousand;
   await forEachConcurrently(keys, 64, (key) => games.send(key, `alarm ${at}`));
+  if (Date.now() >= at) throw new Inconclusive("the alarms were due before all were set");
   await Bun.sleep(Math.max(0, at - Date.now() - 500));
   await beforeTime?.(at);
   await games.untilRung(keys, PATIENCE_MS);

@@ -13,7 +13,7 @@ import { ALARM_ROWS, parseAlarm, type StoredAlarm } from "./stored-alarm.ts";
  * state is discarded. It limits how old the values are that such a step sees.
  */
 const MAX_CACHED_MS = 10_000;
-/** Milliseconds for which a stop waits for the commits in progress: the timeout of one commit. */
+/** Milliseconds for which a stop waits for the commits in progress, as for its other calls to the store. */
 const LAST_COMMITS_MS = 2_000;
 /** A read with a limit also returns a tombstone. */
 const NEWEST_VERSION = 1;

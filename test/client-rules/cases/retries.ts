@@ -13,8 +13,9 @@ import {
 } from "./responses.ts";
 
 /** All other codes. `expired` makes a write begin again: see unknown-outcomes.ts. */
+// `rejected` always has a rejection, and ends only messages. rejections.ts has its cases.
 const DECISIONS = (Object.keys(ERROR_CODES) as ErrorCode[]).filter(
-  (code) => ![...NOTHING_DONE, ...MAYBE_DONE, "expired"].includes(code),
+  (code) => ![...NOTHING_DONE, ...MAYBE_DONE, "expired", "rejected"].includes(code),
 );
 
 const PROXY_ERRORS: readonly (readonly [number, ErrorCode])[] = [

@@ -179,7 +179,7 @@ export const SETTINGS = {
     statePrefix: {
       ...kinds.statePrefixList,
       option: "statePrefixes",
-      help: "each key with this prefix has a state and an alarm, and keeps its older versions only for a minute; the cluster stores the prefix until `states remove`; needs --shards",
+      help: "each key with this prefix has a state and an alarm, and keeps its older versions only for a minute; the cluster stores the prefix until you remove it; needs --shards",
     },
     route: {
       ...kinds.optionalListenAddress,

@@ -4,6 +4,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "../../../src/client/node.ts";
+import type { Participant } from "../../../src/owners/participants.ts";
+import { KeyShards, ShardPlacement } from "../../../src/owners/shard-placement.ts";
 import {
   counterErrors,
   deliveryErrors,
@@ -21,6 +23,7 @@ import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, type ServedNode, startProcess } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
+import { freePort } from "../../kit/ports.ts";
 import { LAST_RELEASE, RELEASE_57A2479A } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
@@ -28,8 +31,9 @@ import { buildDrivers, releasedDrivers } from "./drivers.ts";
 import { DIRECTIONS, type Version } from "./pod.ts";
 
 const TIMEOUT_MS = 300_000;
+const SHARDS = 31;
 /** No granted time runs out during a test. */
-const CLUSTER_FLAGS = ["--shards", "31", "--lease", "120s"];
+const CLUSTER_FLAGS = ["--shards", `${SHARDS}`, "--lease", "120s"];
 const FLAGS = ["--attach", ...CLUSTER_FLAGS];
 /** Several times as long as an idle machine needs to move released shards. */
 const HOLD_MS = 3_000;
@@ -143,6 +147,18 @@ test.each(LANGUAGES)(
   TIMEOUT_MS,
 );
 
+/** An address whose node should own one of the keys beside the node at `peer`. One of 64 addresses gets none. */
+function rivalAddress(peer: string): string {
+  const placement = new ShardPlacement(SHARDS, "rendezvous");
+  const shards = KEYS.map((key) => new KeyShards(SHARDS).shardOf(key));
+  for (;;) {
+    const rival = `127.0.0.1:${freePort()}`;
+    const both = [peer, rival].map((address) => ({ address, endpoint: address, incarnation: 1 }));
+    placement.update(both as Participant[]);
+    if (shards.some((shard) => placement.ownerOf(shard)?.address === rival)) return rival;
+  }
+}
+
 /**
  * Kills a node whose process has all tasks, and starts `program` at its address. Returns a process at another node, which
  * gets the shards that `program` releases.
@@ -151,7 +167,7 @@ async function replaceKilledNode(killed: Version, program: readonly string[], fl
   const folder = await temporaryFolder();
   const node = await serve(folder, FLAGS, programs[killed]);
   await untilHasAllTasks(await attachService(node, killed, "Node"));
-  const other = await serve(folder, FLAGS);
+  const other = await serve(folder, [...FLAGS, "--peer-addr", rivalAddress(node.peer)]);
   node.process.child.kill("SIGKILL");
   await node.process.ended();
   // The node does not get ready, since it knows no leader.

@@ -42,7 +42,7 @@ export class StateJson {
     if (stored === null) return JSON.parse(this.#initial);
     const fail = (problem: string, fix = "put a valid state, or delete the key") =>
       stateError("the stored state", key, `${problem}: ${fix}`);
-    const state = parseObject(stored);
+    const state = parseJsonObject(stored);
     if (state === null) throw fail("is no JSON object");
     const rounded = MANY_DIGITS.test(stored) ? roundedInteger(stored, state) : null;
     if (rounded !== null) throw fail(describe(rounded), "store that number as a string");
@@ -101,8 +101,8 @@ function stateError(what: string, key: string, problem: string): HedgerowError {
   return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`);
 }
 
-/** Returns null for any other text. The parser's error would quote the value, which may be secret. */
-function parseObject(text: string): Fields | null {
+/** The fields of a JSON object; null for any other text. */
+export function parseJsonObject(text: string): Fields | null {
   try {
     const value: unknown = JSON.parse(text);
     return isObject(value) ? (value as Fields) : null;

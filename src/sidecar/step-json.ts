@@ -1,6 +1,7 @@
 // A step as the JSON of `--on-key`. docs/guide/sidecar.md has both forms.
 import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
+import { parseJsonObject } from "../portable/state-json.ts";
 
 const FIELD_TYPES: Readonly<Record<string, string>> = {
   state: "object",
@@ -26,7 +27,7 @@ const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** The body of the request. Throws `handler_failed` if the stored value is no JSON object. */
 export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
   const { prefix, state, data, alarmAt } = request;
-  if (state !== null && objectOf(state) === null) {
+  if (state !== null && parseJsonObject(state) === null) {
     const problem = `the state of ${JSON.stringify(key)} is no JSON object`;
     throw new HedgerowError("handler_failed", `${problem}: put a valid one, or delete the key`);
   }
@@ -60,7 +61,7 @@ function messageFields(data: Uint8Array): { message: string } | { messageBase64:
 
 /** Refuses unknown fields: a misspelled one would lose a change, and a plain handler's reply must store nothing. */
 function responseOf(text: string): StepResponse {
-  const response = objectOf(text);
+  const response = parseJsonObject(text);
   if (response === null)
     throw responseError("is no JSON object: respond with {} to change nothing");
   for (const [name, value] of Object.entries(response)) {
@@ -91,15 +92,6 @@ function parseExactly(text: string): Record<string, unknown> {
   return JSON.parse(text, (_, value, context?: { source?: string }) =>
     typeof value === "number" ? rawJSON(context?.source ?? String(value)) : value,
   );
-}
-
-function objectOf(text: string): object | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && !Array.isArray(value) ? value : null;
-  } catch {
-    return null;
-  }
 }
 
 /** null if the bytes are no UTF-8. */

@@ -3,8 +3,7 @@ import type { StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { exceeds } from "../limits.ts";
 import { MAX_ALARM_DELAY_MS } from "../portable/run-step.ts";
-import { MAX_STATE_BYTES } from "../portable/state-json.ts";
-import { isObject } from "../runtime/value-kinds.ts";
+import { MAX_STATE_BYTES, parseJsonObject } from "../portable/state-json.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
 /** The state for a step. Throws `handler_failed` if a direct write has made it too large. */
@@ -53,13 +52,6 @@ function problemOf(outcome: Omit<StepOutcome, "reply">, stored: StoredKey): stri
   if (state === undefined) return null;
   if (exceeds(state, MAX_STATE_BYTES))
     return `gives a state of ${Buffer.byteLength(state)} bytes: give at most ${MAX_STATE_BYTES}`;
-  return isJsonObject(state) ? null : "gives a state that is no JSON object: give an object";
-}
-
-function isJsonObject(text: string): boolean {
-  try {
-    return isObject(JSON.parse(text)) && text.isWellFormed();
-  } catch {
-    return false;
-  }
+  const isValid = state.isWellFormed() && parseJsonObject(state) !== null;
+  return isValid ? null : "gives a state that is no JSON object: give an object";
 }

@@ -1,3 +1,5 @@
+import { parseJsonObject } from "../portable/state-json.ts";
+
 export { ALARM_ROWS } from "../keys/read/prefix-rules.ts";
 
 /** An alarm is late when it has been due for this long: more than a take-over with the default lease needs. */
@@ -17,7 +19,7 @@ export interface StoredAlarm {
 
 /** Anyone can write an alarm's key. A value that is no alarm counts as a failed alarm, so operators see it. */
 export function parseAlarm(value: string): StoredAlarm {
-  const { at, attempts, unended, error } = objectOf(value);
+  const { at, attempts, unended, error } = parseJsonObject(value) ?? {};
   const hasTime = typeof at === "number" && Math.abs(at) <= MAX_DATE_MS;
   if (!hasTime && typeof error !== "string") return { error: "the stored alarm is invalid" };
   return {
@@ -32,13 +34,4 @@ const MAX_DATE_MS = Date.UTC(9999, 11, 31);
 
 function isCount(value: unknown): value is number {
   return typeof value === "number" && Number.isInteger(value) && value > 0 && value < 2 ** 31;
-}
-
-/** The fields of a JSON object; none for any other text. */
-function objectOf(text: string): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(text));
-  } catch {
-    return {};
-  }
 }

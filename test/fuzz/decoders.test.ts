@@ -101,8 +101,6 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "sidecar/callback.ts": "callback-replies.test.ts",
   "portable/state-json.ts": "steps.test.ts",
   "sidecar/step-json.ts": "steps.test.ts",
-  "states/key-change.ts": "steps.test.ts",
-  "states/stored-alarm.ts": "rows-alarms.test.ts",
   "store/postgres/connection/address.ts": "flags.test.ts",
   "store/postgres/connection/parameters.ts": "flags.test.ts",
   "store/postgres/keys/prefix-reader.ts": "finds the last ASCII character of a prefix",

@@ -267,7 +267,7 @@ class StateJson {
     if (stored === null)
       return JSON.parse(this.#initial);
     const fail = (problem, fix = "put a valid state, or delete the key") => stateError("the stored state", key, `${problem}: ${fix}`);
-    const state = parseObject(stored);
+    const state = parseJsonObject(stored);
     if (state === null)
       throw fail("is no JSON object");
     const rounded = MANY_DIGITS.test(stored) ? roundedInteger(stored, state) : null;
@@ -323,7 +323,7 @@ function checkedStateJson(what, state) {
 function stateError(what, key, problem) {
   return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`);
 }
-function parseObject(text) {
+function parseJsonObject(text) {
   try {
     const value = JSON.parse(text);
     return isObject(value) ? value : null;

@@ -25,7 +25,7 @@ const ALARMS = "hedgerow";
 const LEASE = "60s";
 const HOUR_MS = 3_600_000;
 /** Single alarms of one round: their number, the milliseconds between two, and from a step to its alarm. */
-const SINGLE = { count: scaled(100), paceMs: 50, aheadMs: 500 } as const;
+const SINGLE = { count: scaled(100), paceMs: 20, aheadMs: 500 } as const;
 const BURST = scaled(10_000);
 /** Maximum puts of a transaction. */
 const PUTS_AT_ONCE = 100;

@@ -74,13 +74,17 @@ export class LeaderDirectory {
     this.#goTerms.learnHedgerowTerm(token);
   }
 
-  /** Stores a hint if it has a greater token, or reports that the known leader has released its lease. */
+  /**
+   * Stores a hint if it has a greater token, or reports that the known leader has released its lease. A token with two
+   * holders counts as released, so that a greater one follows: DESIGN.md.
+   */
   learn(hint: LeaderHint | null | undefined): void {
     if (hint === null || hint === undefined) return;
-    const { token = 0, released = true } = this.#known ?? {};
-    const isReleasedNow = hint.token === token && hint.released && !released;
-    if (hint.token <= token && !isReleasedNow) return;
-    this.#known = hint;
+    const { address, token = 0, released = true } = this.#known ?? {};
+    const endsTerm =
+      hint.token === token && !released && (hint.released || hint.address !== address);
+    if (hint.token <= token && !endsTerm) return;
+    this.#known = endsTerm ? { ...hint, released: true } : hint;
     this.#goTerms.forgetIfSucceeded();
     this.#notify();
   }
@@ -90,7 +94,7 @@ export class LeaderDirectory {
    * read the row and passed the hint on before this node's take-over was confirmed.
    */
   learnOwnTerm(hint: LeaderHint): void {
-    if (hint.token === this.#known?.token) this.#notify();
+    if (hint.token === this.#known?.token && hint.address === this.#known.address) this.#notify();
     else this.learn(hint);
   }
 

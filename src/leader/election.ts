@@ -92,6 +92,7 @@ export class Election {
       mustYield: (call) => this.#mustYield(call),
       stayOutMs: () => this.#stayOutMs(),
       endGrant: options.endGrant,
+      minToken: () => this.#minToken(),
       fenced: protections,
     });
     this.handover = new LeaderHandover({
@@ -253,6 +254,14 @@ export class Election {
   #stayOutMs(): number {
     const { passive, stayOutMs } = this.options;
     return passive === true ? Infinity : Math.max(this.handover.stayOutMs(), stayOutMs?.() ?? 0);
+  }
+
+  /** The token of this node's running term, if that is the newest known one. Otherwise one above the newest. */
+  #minToken(): number {
+    const { newest } = this.directory;
+    if (newest === null) return 0;
+    const isOwnTerm = this.isLeader && newest.address === this.options.self && !newest.released;
+    return isOwnTerm ? newest.token : newest.token + 1;
   }
 
   async #announceRelease(token: number | null): Promise<void> {

@@ -55,6 +55,8 @@ export interface LeaseOptions {
    * any token of this node. Returns null if there is nothing to wait for.
    */
   readonly endGrant?: (() => Promise<void> | null) | undefined;
+  /** Least token that other nodes accept as the newest. A holder with a smaller one releases it after a renewal. */
+  readonly minToken?: () => number;
   /** false only in the control binary: the database checks no token. */
   readonly fenced: boolean;
   /** Ends when the lease is lost, instead of contending again. Default false. */
@@ -301,9 +303,10 @@ export class Lease implements Leadership {
   }
 
   async #takeOver(attempt: leaseState.TakeOverAttempt): Promise<boolean> {
-    const { store, runtime, rowName, writer, timing } = this.options;
+    const { store, runtime, rowName, writer, timing, minToken } = this.options;
     const takeOverId = isUsersRow(rowName) ? newTakeOverId(runtime) : undefined;
-    const takeOver = { name: rowName, writer, leaseMs: timing.leaseMs, takeOverId, ...attempt };
+    const contender = { name: rowName, writer, leaseMs: timing.leaseMs, takeOverId };
+    const takeOver = { ...contender, ...attempt, minToken: minToken?.() };
     const sentAt = this.#now();
     const result = await this.#call("acquire", async (call): Promise<TakeOverResult> => {
       const rest = timeLeft(runtime.clock, call);
@@ -371,7 +374,7 @@ export class Lease implements Leadership {
   }
 
   async #renew(token: number, sentAt: number): Promise<void> {
-    const { store, rowName, timing, runtime, fenced } = this.options;
+    const { store, rowName, timing, runtime, fenced, minToken } = this.options;
     try {
       const outcome = await this.#call("renew", (call) => store.renew(rowName, token, call));
       const state = this.#leading(token);
@@ -384,6 +387,9 @@ export class Lease implements Leadership {
       this.#failures = 0;
       this.stats.renewals++;
       this.#state = leaseState.renewed(state, sentAt, this.#now(), this.#timing);
+      // Not awaited, since a release waits for this renewal.
+      if (outcome !== "lost" && token < (minToken?.() ?? 0) && this.heldLease() !== null)
+        void this.release("the database has lost a take-over, and this token is not greater");
     } catch (error) {
       this.#report("renew", error);
       const state = this.#leading(token);

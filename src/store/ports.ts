@@ -120,6 +120,11 @@ export interface TakeOver extends LockContender {
   readonly watchedHeartbeatId?: string | undefined;
   /** Whether the same transaction releases the lock, which then has a new token and no holder. */
   readonly releases?: boolean;
+  /**
+   * Least token for the take-over of an existing row. Only PostgreSQL needs it: a promoted replica may lack the
+   * last tokens, and its clock may be behind.
+   */
+  readonly minToken?: number | undefined;
 }
 
 export type TakeOverResult =

@@ -72,7 +72,7 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
 
   /** The statement and its values. */
   function takeOverStatement(takeOver: TakeOver): [text: string, values: Value[]] {
-    const { name, writer, expectedToken, minAgeMs, watchedHeartbeatId } = takeOver;
+    const { name, writer, expectedToken, minAgeMs, watchedHeartbeatId, minToken = 0 } = takeOver;
     // A heartbeat only has to change with each renewal, so it may start at any number.
     const firstHeartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? null);
     const values = [name, Math.round(takeOver.leaseMs), writer, firstHeartbeat];
@@ -87,11 +87,11 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
           ON CONFLICT DO NOTHING RETURNING token`;
       return [text, values];
     }
-    const text = `WITH taken AS (UPDATE ${table} SET token = greatest(token + 1, ${MICROS}),
+    const text = `WITH taken AS (UPDATE ${table} SET token = greatest(token + 1, ${MICROS}, $9::bigint),
           heartbeat = coalesce($4::bigint, heartbeat + 1), timeline = ${TIMELINE}, lease_ms = $2::bigint, writer = $3
         WHERE name = $1 AND token = $5::bigint AND (${isReleased} OR heartbeat = $7::bigint AND ${TIMELINE} = $6
             OR $8::int = 1 AND timeline = ${TIMELINE})
-          AND ${writeGuard(tables, 9)} RETURNING name, token)
+          AND ${writeGuard(tables, 10)} RETURNING name, token)
       INSERT INTO ${last} AS m (name, token) SELECT name, token FROM taken
         ON CONFLICT (name) DO UPDATE SET token = excluded.token RETURNING token`;
     // Any heartbeat has the age 0, but a row of an earlier timeline may lack a later holder.
@@ -99,7 +99,7 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     // The timeline and heartbeat that were unchanged for a lease.
     const heartbeatId = watchedHeartbeatId ?? (takesAnyAge ? null : ages.olderThan(name, minAgeMs));
     const [timeline = "", , heartbeat = "0"] = heartbeatId?.split("/") ?? [];
-    return [text, [...values, expectedToken, timeline, heartbeat, takesAnyAge ? 1 : 0]];
+    return [text, [...values, expectedToken, timeline, heartbeat, takesAnyAge ? 1 : 0, minToken]];
   }
 
   const locks: LockStore = {

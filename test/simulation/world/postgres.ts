@@ -69,7 +69,8 @@ export class PostgresLocks extends LockTable {
     const isOfEarlierTimeline = row !== null && this.token(name) === null;
     const terms = isOfEarlierTimeline ? { ...takeOver, minAgeMs: Infinity } : takeOver;
     if (!mayTakeOver(row, terms)) return { kind: "refused", row };
-    const token = rising(this.wallClock.wallMicros(), row?.token ?? 0);
+    const minToken = row === null ? 0 : (takeOver.minToken ?? 0);
+    const token = Math.max(rising(this.wallClock.wallMicros(), row?.token ?? 0), minToken);
     const heartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? 1);
     this.#set(name, { token, writer, heartbeat, leaseMs, timeline: this.#timeline });
     return { kind: "acquired", token };

@@ -78,6 +78,16 @@ describeWithPostgres("locks on PostgreSQL", () => {
     expect(await showsId("job")).toBe(false);
   });
 
+  test("a take-over's token is at least `minToken`, and later ones are greater", async () => {
+    const store = await openTables("least", await sharedPostgres());
+    const first = await takeFence(store, "job");
+    const takeOver = async (expectedToken: number, minToken: number) =>
+      (await takeFence(store, "job", { expectedToken, minAgeMs: 0, minToken })).token;
+    const ahead = first.token + 86_400_000_000;
+    expect(await takeOver(first.token, ahead)).toBe(ahead);
+    expect(await takeOver(ahead, first.token)).toBe(ahead + 1);
+  });
+
   test("tokens rise above the greatest removed one, also if the clock is behind it", async () => {
     const server = await sharedPostgres();
     const store = await openTables("ahead", server);

@@ -70,10 +70,9 @@ export class LogFormat {
     const { runtime, putTimeoutMs, shutdown } = this.options;
     using operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     operation.check();
-    this.#obstacle ??= this.#findObstacle(what).finally(() => {
-      this.#obstacle = null;
-    });
-    const obstacle = await operation.race(this.#obstacle);
+    const search = () => this.#searchObstacle(what);
+    // An earlier call's search may fail by an outage that is over.
+    const obstacle = await operation.race(this.#obstacle?.catch(search) ?? search());
     if (obstacle !== null) throw new HedgerowError("not_supported", `${what}: ${obstacle}`);
   }
 
@@ -112,6 +111,13 @@ export class LogFormat {
     this.#nextRefreshAt = now + REFRESH_EVERY_MS;
     // The node logs outages of its store. The known state stays valid, and a later commit reads again.
     this.#refresh({ signal: this.options.shutdown }).catch(() => {});
+  }
+
+  #searchObstacle(what: string): Promise<string | null> {
+    this.#obstacle ??= this.#findObstacle(what).finally(() => {
+      this.#obstacle = null;
+    });
+    return this.#obstacle;
   }
 
   async #findObstacle(what: string): Promise<string | null> {

@@ -7,7 +7,7 @@ import { settingRow } from "../../../src/store/reserved-names.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
-import { Story } from "./world.ts";
+import { LEASE_MS, Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
@@ -173,4 +173,16 @@ test("the leader warns of an old node that joins after the upgrade, and not of a
   story.actAsOld(story.cluster.add("10.0.0.9:8080"));
   story.pass(5_000);
   expect(warned).toEqual([{ member: "10.0.0.9:8080" }]);
+});
+
+test("a delete does not fail with the lost read of an earlier one", () => {
+  const story = new OldTables();
+  const [, follower] = story.leaderFirst();
+  story.until("the format is raised", 3_000, () => story.storedFormat === "2");
+  story.cluster.storeFaults.cutOff = new Set([follower.address]);
+  const earlier = follower.core.log.writer.remove("delete", "k").catch(({ code }) => code);
+  story.pass(LEASE_MS);
+  story.cluster.storeFaults.cutOff = new Set();
+  expect(story.tryDelete(follower)).toBeNull();
+  expect(story.value(earlier)).toBe("timeout");
 });

@@ -44,7 +44,9 @@ export class StateJson {
       stateError("the stored state", key, `${problem}: ${fix}`);
     const state = parseJsonObject(stored);
     if (state === null) throw fail("is no JSON object");
-    const rounded = MANY_DIGITS.test(stored) ? roundedInteger(stored, state) : null;
+    const rounded = MANY_DIGITS.test(stored)
+      ? unlessTooDeep(() => roundedInteger(stored, state), fail)
+      : null;
     if (rounded !== null) throw fail(describe(rounded), "store that number as a string");
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(changed);
@@ -111,10 +113,22 @@ export function parseJsonObject(text: string): Fields | null {
   }
 }
 
+/** Runs a recursive walk through a state, and replaces an overflow of the stack by the error of `fail`. */
+export function unlessTooDeep<T>(walk: () => T, fail: (problem: string) => Error): T {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail("is nested too deeply") : error;
+  }
+}
+
 function faithfulJson(state: object, fail: (problem: string) => Error): string {
-  const misfit = misfitOf(state, []);
-  if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-  return JSON.stringify(state);
+  const encode = () => {
+    const misfit = misfitOf(state, []);
+    if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(state);
+  };
+  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
 }
 
 function checkSize(state: object, json: string, fail: (problem: string) => Error): void {

@@ -1,7 +1,7 @@
 // A step as the JSON of `--on-key`. docs/guide/sidecar.md has both forms.
 import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject } from "../portable/state-json.ts";
+import { parseJsonObject, unlessTooDeep } from "../portable/state-json.ts";
 
 const FIELD_TYPES: Readonly<Record<string, string>> = {
   state: "object",
@@ -43,15 +43,21 @@ export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutc
   const response = responseOf(text);
   if (response.delete && response.state)
     throw responseError("has delete and state: give one of them");
-  const state = response.state ? JSON.stringify(parseExactly(text).state) : undefined;
-  const isUnchanged = stored !== null && state === JSON.stringify(parseExactly(stored));
+  const tooDeep = (problem: string) =>
+    responseError(`changes a state that ${problem}: use fewer levels`);
   return {
     reply: replyOf(response),
-    state: isUnchanged ? undefined : state,
+    state: response.state ? unlessTooDeep(() => changedState(text, stored), tooDeep) : undefined,
     alarmInMs: response.alarmInMs ?? undefined,
     cancelAlarm: response.cancelAlarm ?? undefined,
     delete: response.delete ?? undefined,
   };
+}
+
+/** The JSON of the response's state; undefined if it equals the stored one. */
+function changedState(response: string, stored: string | null): string | undefined {
+  const state = JSON.stringify(parseExactly(response).state);
+  return stored !== null && state === JSON.stringify(parseExactly(stored)) ? undefined : state;
 }
 
 function messageFields(data: Uint8Array): { message: string } | { messageBase64: string } {

@@ -57,3 +57,16 @@ test("any response of a service becomes a valid change, or fails the step", asyn
   });
   expect(new Set(outcomes)).toEqual(new Set(["ok", "handler_failed"]));
 });
+
+test("a state that is nested too deeply fails the step", () => {
+  const deep = `{"moves":${"[".repeat(100_000)}12345678901234567${"]".repeat(100_000)}}`;
+  const json = new StateJson("initial", GAME);
+  const reads = [
+    () => json.decode("games/7", deep),
+    () => json.encodeChanged("games/7", JSON.parse(deep), null),
+    () => stepOutcomeOf(bytes(`{"state":${deep}}`), null),
+    () => stepOutcomeOf(bytes('{"state":{}}'), deep),
+  ];
+  const error = { code: "handler_failed", message: expect.stringContaining("nested too deeply") };
+  for (const read of reads) expect(read).toThrow(expect.objectContaining(error));
+});

@@ -535,7 +535,7 @@ class StateJson {
     const state = parseJsonObject(stored);
     if (state === null)
       throw fail("is no JSON object");
-    const rounded = MANY_DIGITS.test(stored) ? roundedInteger(stored, state) : null;
+    const rounded = MANY_DIGITS.test(stored) ? unlessTooDeep(() => roundedInteger(stored, state), fail) : null;
     if (rounded !== null)
       throw fail(describe(rounded), "store that number as a string");
     const changed = this.#changedKind(state);
@@ -596,11 +596,21 @@ function parseJsonObject(text) {
     return null;
   }
 }
+function unlessTooDeep(walk, fail) {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail("is nested too deeply") : error;
+  }
+}
 function faithfulJson(state, fail) {
-  const misfit = misfitOf(state, []);
-  if (misfit !== null)
-    throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-  return JSON.stringify(state);
+  const encode = () => {
+    const misfit = misfitOf(state, []);
+    if (misfit !== null)
+      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(state);
+  };
+  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
 }
 function checkSize(state, json, fail) {
   if (!exceeds(json, MAX_STATE_BYTES))

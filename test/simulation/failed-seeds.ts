@@ -4,12 +4,12 @@
 /** By simulation. */
 export const FAILED_SEEDS = {
   attach: [],
-  cluster: [],
+  cluster: [354869070, 354869098, 354869109],
   feeds: [],
   lateRequests: [],
   owners: [],
   pool: [],
-  postgresAsynchronous: [],
+  postgresAsynchronous: [354868935, 354868939],
   postgresSynchronous: [],
   schedulePauses: [],
   schedules: [],
@@ -22,4 +22,5 @@ export const FAILED_SEEDS = {
 /** By file of test/fuzz. */
 export const FAILED_FUZZ_SEEDS: Readonly<Record<string, readonly number[]>> = {
   "passwords.test.ts": [1931565539],
+  "steps.test.ts": [146901588],
 };

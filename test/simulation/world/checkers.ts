@@ -1,6 +1,7 @@
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { LOCK_ROW_PREFIX } from "../../../src/store/reserved-names.ts";
 import type { Commit, Fence, StoredEntry, TakeOver } from "../../../src/store/ports.ts";
+import { CALLER_PREFIX } from "../../../src/store/semaphore-rows.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { MAX_DRIFT } from "./machine.ts";
 import type { CommitObserver } from "./store.ts";
@@ -19,6 +20,8 @@ export class CommitChecker implements CommitObserver {
   /** Promotions of a replica, and the ids of the versions that were lost, by key. */
   promotions = 0;
   readonly lostVersions = new Map<string, Set<string>>();
+  /** The grants of the permits whose rows were lost. */
+  readonly lostGrants = new Set<string>();
   /** Latest writer of the leader lock's row, and the time of the write. */
   holder: string | null = null;
   heldSince = 0;
@@ -55,7 +58,8 @@ export class CommitChecker implements CommitObserver {
       this.#newestToken = 0;
       this.named.clear();
     }
-    for (const { key, id } of lost ?? []) {
+    for (const { key, id, value } of lost ?? []) {
+      if (key.startsWith(CALLER_PREFIX)) this.lostGrants.add(JSON.parse(value).grant);
       this.lostVersions.set(key, (this.lostVersions.get(key) ?? new Set()).add(id));
     }
     this.#token = null;

@@ -29,8 +29,12 @@ export abstract class ClaimWorkload {
   readonly #held = new Set<HeldClaim>();
   #stopped = false;
 
-  constructor(protected readonly cluster: SimulatedCluster) {
-    this.holders = new Holders(cluster.scheduler);
+  /** `isExempt`: whether a claim does not count towards the limit. */
+  constructor(
+    protected readonly cluster: SimulatedCluster,
+    isExempt?: (claim: object) => boolean,
+  ) {
+    this.holders = new Holders(cluster.scheduler, isExempt);
   }
 
   /** Chooses a lock or semaphore, and the time for which its caller holds it. */

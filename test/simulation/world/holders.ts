@@ -15,7 +15,10 @@ export class Holders {
   readonly #holders = new Map<string, Holder[]>();
   readonly #reported = new Set<string>();
 
-  constructor(private readonly scheduler: Scheduler) {}
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly isExempt: (claim: Holder["claim"]) => boolean = () => false,
+  ) {}
 
   /** Adds a holder, which got its claim because fewer than `limit` were held. */
   add(name: string, holder: Holder): void {
@@ -31,7 +34,9 @@ export class Holders {
 
   /** Forgets former holders, and compares the others with the limit. Default: their highest limit. */
   #check(name: string, all: readonly Holder[], limit?: number): void {
-    const holders = all.filter(({ machine, claim }) => machine.alive && claim.held);
+    const holders = all.filter(
+      ({ machine, claim }) => machine.alive && claim.held && !this.isExempt(claim),
+    );
     this.#holders.set(name, holders);
     const allowed = limit ?? Math.max(0, ...holders.map((holder) => holder.limit));
     if (holders.length <= allowed) return;

@@ -1,5 +1,6 @@
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
+import { HeldPermit } from "../../../src/semaphore/held-permit.ts";
 import { permitTiming } from "../../../src/semaphore/timing.ts";
 import type { StoredEntry } from "../../../src/store/ports.ts";
 import { checkLogHistories } from "../../kit/histories/log-model.ts";
@@ -97,7 +98,11 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   // A key that is replaced both ways is linearizable only while the database's clock is not set back.
   const registers = new RegisterWorkload(cluster, databaseJumps ? 0 : 0.3);
   const locks = new LockWorkload(cluster);
-  const permits = new PermitWorkload(cluster);
+  // A permit whose row an asynchronous replica lacks is held beyond the limit: docs/operate/postgres.md.
+  const permits = new PermitWorkload(
+    cluster,
+    (claim) => claim instanceof HeldPermit && observer.lostGrants.has(claim.claim.grant),
+  );
   const watches = new WatchWorkload(cluster);
   const hasManyNames = keys !== null && seed % 15 === 9;
   const manyNames = hasManyNames ? new ManyNames(cluster, keys.readers) : null;
@@ -244,6 +249,12 @@ function isWhole(cluster: SimulatedCluster): boolean {
   if (cluster.database.locks.read(lockRowName("simulated"))?.isGoTerm === true) return false;
   // A promotion may have ended the leader's claim in the same way.
   if (cluster.postgres?.token(lockRowName("simulated")) === null) return false;
+  // A leader that was paused until the faults ended may have too little time left for a renewal.
+  if ((leader.core.election?.lease.heldForMs ?? 0) < LEASE_MS / 2) return false;
+  // A node that learns of a restart ends its streams to that address.
+  const processes = processesKnownTo(leader);
+  if (!cluster.nodes.every((node) => Bun.deepEquals(processesKnownTo(node), processes)))
+    return false;
   return cluster.nodes.every(
     ({ core }) =>
       core.running &&
@@ -252,6 +263,10 @@ function isWhole(cluster: SimulatedCluster): boolean {
       core.token === leader.core.token &&
       core.members().filter((member) => !member.suspect).length === cluster.nodes.length,
   );
+}
+
+function processesKnownTo({ core }: SimulatedNode): Map<string, number> {
+  return new Map(core.members().map(({ address, incarnation }) => [address, incarnation]));
 }
 
 function describe(cluster: SimulatedCluster): string {

@@ -41,15 +41,20 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
     const after = `${name}, with seed ${seed}`;
     expectWithin(`all works after "${after}"`, await trial.expectNoViolation(after), RECOVERY_MS);
   }
-  // Last, since the node avoids that pod's process for a minute afterwards.
-  if (LONG) {
-    const undone = await crashLoop(trial, (await victim(faults.length)).service);
-    await trial.expectNoViolation(`a crash loop, with seed ${seed}`);
-    expect(undone, `in a crash loop, with seed ${seed}\n${trial.report}`).toEqual([]);
-  }
   await trial.load.settled();
   await trial.expectNoViolation("the last calls");
   return { faults: faults.length, ...trial.counts() };
+}
+
+/** Needs new pods: after the other faults, the nodes of the healthy pods may know a crash loop too. */
+async function runCrashLoop(driver: string, seed: number): Promise<void> {
+  using _ = await clusterPermit(MAX_CLUSTERS);
+  await using trial = await AttachTrial.start({ command: commandOf(driver), leaseMs: LEASE_MS });
+  const { service } = await victimOf(trial, seed % 2 === 0 ? "leader" : new Prng(seed).pick(KEYS));
+  const undone = await crashLoop(trial, service);
+  await trial.load.settled();
+  await trial.expectNoViolation(`a crash loop, with seed ${seed}`);
+  expect(undone, `in a crash loop, with seed ${seed}\n${trial.report}`).toEqual([]);
 }
 
 POSTGRES.describe("attached processes", () => {
@@ -65,6 +70,7 @@ POSTGRES.describe("attached processes", () => {
               totals[name] = (totals[name] ?? 0) + count;
             console.log(`${driver} after seed ${seed}: ${JSON.stringify(totals)}`);
           });
+          if (LONG) await conclusively(() => runCrashLoop(driver, seed));
         }
       },
       TIMEOUT_MS,

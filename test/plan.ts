@@ -144,10 +144,20 @@ const FUZZING = "test/fuzz/*.test.ts";
 /** Each of these runs several clusters with leases of 2 s, which make no progress with a tenth of a core each. */
 const TRIALS = inFolder("interop", "{client,attach}-trial", "attach-controls");
 
+/** Chromium fails its waiting requests when an address of the machine changes, as at each `Network` of the fault tests. */
+const BROWSERS = "test/process/browser/*.test.ts";
+
 /** The parts of the gate that follow the checks and the quick tests. */
 export const GATE = {
   simulations: { files: [...SIMULATIONS, FUZZING], lanes: 3, needs: ["binaries"] },
   trials: { files: TRIALS, lanes: 2, needs: CLIENT_NEEDS },
+  browsers: {
+    files: [BROWSERS],
+    except: LONG_RUN_ONLY,
+    lanes: 3,
+    needs: [...CLIENT_NEEDS, "chromium"],
+    usesBinary: true,
+  },
   clusters: {
     files: [
       ...inFolder("interop", "go-client", "python-client", "client-controls"),
@@ -161,9 +171,9 @@ export const GATE = {
       "test/repo/{docs,package}/**",
       "test/**/{postgres,emulator,slow}/**",
     ],
-    except: [...LONG_RUN_ONLY, ...SIMULATIONS, ...TRIALS],
+    except: [...LONG_RUN_ONLY, ...SIMULATIONS, ...TRIALS, BROWSERS],
     lanes: 4,
-    needs: [...CLIENT_NEEDS, "chromium"],
+    needs: CLIENT_NEEDS,
     usesBinary: true,
   },
 } as const satisfies Record<string, Part>;

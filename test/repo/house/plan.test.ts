@@ -49,6 +49,16 @@ test("a file that imports a time bound is in a timed part, which has one lane", 
   expect(timed.filter(({ lanes }) => lanes !== 1)).toEqual([]);
 });
 
+test("no browser runs beside a test that changes the machine's addresses", async () => {
+  for (const part of [...Object.values(GATE), ...longRun].filter(({ lanes }) => lanes > 1)) {
+    const sources = await Promise.all(filesOf(part, all).map(sourceAt));
+    const users = (module: RegExp) =>
+      sources.filter((source) => importsOf(source).some((path) => module.test(path)));
+    if (users(/\/chromium\.ts$/).length > 0)
+      expect(users(/(faults|^\.)\/network\.ts$/).map(({ path }) => path)).toEqual([]);
+  }
+});
+
 test("the page on testing names a test and a control of the gate for each promise", async () => {
   const promises = (await sourceAt("docs/reference/guarantees.md")).text.matchAll(
     /^(?:\| )?\**(\d+)[. ]/gm,

@@ -6,7 +6,7 @@ import { type GoTerm, GoTermTracker } from "./go-term-tracker.ts";
 
 /**
  * The newest leader that this node knows: from the lock's row, gossip, other nodes' errors, or its own lease. So
- * calls to the leader need no database. The hint with the greater token is always newer.
+ * calls to the leader need no database. The hint with the greater token counts as newer.
  */
 export class LeaderDirectory {
   /** Handlers for requests from other nodes. */
@@ -76,7 +76,7 @@ export class LeaderDirectory {
 
   /**
    * Stores a hint if it has a greater token, or reports that the known leader has released its lease. A token with two
-   * holders counts as released, so that a greater one follows: DESIGN.md.
+   * holders counts as released, and a greater one follows: DESIGN.md.
    */
   learn(hint: LeaderHint | null | undefined): void {
     if (hint === null || hint === undefined) return;

@@ -9,6 +9,7 @@ import type { Address } from "../rpc/port.ts";
 import { isAddress } from "../runtime/hosts.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Fence, LockRow, LockStore } from "../store/ports.ts";
+import { LAST_MICROS } from "../store/store-rules.ts";
 import type { LeaderDirectory } from "./directory.ts";
 import { LeaderHandover, type LeaderHandoverOptions } from "./leader-handover.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
@@ -24,6 +25,8 @@ import { YieldRequestLog } from "./yield-request-log.ts";
 import { countedAskers, mustYield, readYieldRequests } from "./yield-requests.ts";
 
 const ANNOUNCE_TIMEOUT_MS = 500;
+/** Maximum token of a hint that a take-over exceeds. A faulty peer must not use up the row's valid tokens. */
+const MAX_ADOPTED_TOKEN = LAST_MICROS / 2;
 /** Minimum milliseconds between two reads of the lock row for callers that cannot reach the leader. */
 const RECHECK_INTERVAL_MS = 200;
 
@@ -259,7 +262,7 @@ export class Election {
   /** The token of this node's running term, if that is the newest known one. Otherwise one above the newest. */
   #minToken(): number {
     const { newest } = this.directory;
-    if (newest === null) return 0;
+    if (newest === null || newest.token > MAX_ADOPTED_TOKEN) return 0;
     const isOwnTerm = this.isLeader && newest.address === this.options.self && !newest.released;
     return isOwnTerm ? newest.token : newest.token + 1;
   }

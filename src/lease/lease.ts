@@ -55,7 +55,7 @@ export interface LeaseOptions {
    * any token of this node. Returns null if there is nothing to wait for.
    */
   readonly endGrant?: (() => Promise<void> | null) | undefined;
-  /** Least token that other nodes accept as the newest. A holder with a smaller one releases it after a renewal. */
+  /** Minimum token that other nodes accept as the newest. A holder with a smaller one releases it after a renewal. */
   readonly minToken?: () => number;
   /** false only in the control binary: the database checks no token. */
   readonly fenced: boolean;
@@ -83,6 +83,8 @@ export class Lease implements Leadership {
   /** Token whose holder passes the lock to this contender, until the attempt starts. */
   #passed: { readonly token: number; readonly resolve: (isTaken: boolean) => void } | null = null;
   #takeOverDelayMs = 0;
+  /** The `minToken` of the last take-over. */
+  #requestedToken = 0;
   /** Renewals without a response. */
   readonly #renewals = new Set<Promise<void>>();
   /** Whether this node leaves the lock to others. */
@@ -306,7 +308,8 @@ export class Lease implements Leadership {
     const { store, runtime, rowName, writer, timing, minToken } = this.options;
     const takeOverId = isUsersRow(rowName) ? newTakeOverId(runtime) : undefined;
     const contender = { name: rowName, writer, leaseMs: timing.leaseMs, takeOverId };
-    const takeOver = { ...contender, ...attempt, minToken: minToken?.() };
+    this.#requestedToken = minToken?.() ?? 0;
+    const takeOver = { ...contender, ...attempt, minToken: this.#requestedToken };
     const sentAt = this.#now();
     const result = await this.#call("acquire", async (call): Promise<TakeOverResult> => {
       const rest = timeLeft(runtime.clock, call);
@@ -374,7 +377,7 @@ export class Lease implements Leadership {
   }
 
   async #renew(token: number, sentAt: number): Promise<void> {
-    const { store, rowName, timing, runtime, fenced, minToken } = this.options;
+    const { store, rowName, timing, runtime, fenced } = this.options;
     try {
       const outcome = await this.#call("renew", (call) => store.renew(rowName, token, call));
       const state = this.#leading(token);
@@ -388,8 +391,8 @@ export class Lease implements Leadership {
       this.stats.renewals++;
       this.#state = leaseState.renewed(state, sentAt, this.#now(), this.#timing);
       // Not awaited, since a release waits for this renewal.
-      if (outcome !== "lost" && token < (minToken?.() ?? 0) && this.heldLease() !== null)
-        void this.release("the database has lost a take-over, and this token is not greater");
+      if (outcome !== "lost" && this.#needsGreaterToken(token))
+        void this.release("another term had the same or a greater token");
     } catch (error) {
       this.#report("renew", error);
       const state = this.#leading(token);
@@ -397,6 +400,12 @@ export class Lease implements Leadership {
       const pauseMs = backoffMs(runtime.random, 0, timing.retryMs, timing.retryMs);
       this.#state = leaseState.renewalFailed(state, sentAt, this.#now(), pauseMs);
     }
+  }
+
+  /** false if the store has ignored the last `minToken`, since the next take-over would be no better. */
+  #needsGreaterToken(token: number): boolean {
+    if (this.heldLease() === null || token < this.#requestedToken) return false;
+    return token < (this.options.minToken?.() ?? 0);
   }
 
   #leading(token: number): leaseState.Leading | null {

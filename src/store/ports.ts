@@ -121,8 +121,8 @@ export interface TakeOver extends LockContender {
   /** Whether the same transaction releases the lock, which then has a new token and no holder. */
   readonly releases?: boolean;
   /**
-   * Least token for the take-over of an existing row. Only PostgreSQL needs it: a promoted replica may lack the
-   * last tokens, and its clock may be behind.
+   * Minimum of the new token, for PostgreSQL: a promoted replica may lack the last tokens, and its clock may be
+   * behind. The other stores lose no commit, and ignore it.
    */
   readonly minToken?: number | undefined;
 }

@@ -79,13 +79,13 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     if (expectedToken === null) {
       // Returns no row if the lock's row exists.
       const text = `WITH before AS (SELECT max(token) AS token FROM ${last} WHERE name IN ('', $1)),
-        mark AS (INSERT INTO ${last} AS m SELECT $1, greatest(${MICROS}, before.token + 1) FROM before
-          WHERE NOT EXISTS (SELECT FROM ${table} WHERE name = $1) AND ${writeGuard(tables, 5)}
+        mark AS (INSERT INTO ${last} AS m SELECT $1, greatest(${MICROS}, before.token + 1, $5::bigint) FROM before
+          WHERE NOT EXISTS (SELECT FROM ${table} WHERE name = $1) AND ${writeGuard(tables, 6)}
           ON CONFLICT (name) DO UPDATE SET token = greatest(m.token + 1, excluded.token) RETURNING token)
         INSERT INTO ${table} (name, token, heartbeat, timeline, lease_ms, writer)
           SELECT $1, token, coalesce($4::bigint, 1), ${TIMELINE}, $2::bigint, $3 FROM mark
           ON CONFLICT DO NOTHING RETURNING token`;
-      return [text, values];
+      return [text, [...values, minToken]];
     }
     const text = `WITH taken AS (UPDATE ${table} SET token = greatest(token + 1, ${MICROS}, $9::bigint),
           heartbeat = coalesce($4::bigint, heartbeat + 1), timeline = ${TIMELINE}, lease_ms = $2::bigint, writer = $3

@@ -1,5 +1,6 @@
 // A promoted replica of PostgreSQL lacks the last take-overs, and its clock is behind.
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { LAST_MICROS } from "../../../src/store/store-rules.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { LEASE_MS, Story } from "./world.ts";
 
@@ -66,3 +67,21 @@ for (const [which, isSameToken] of [
     expectGreaterTerm(story, lostToken);
   });
 }
+
+/** Tells all nodes of a term that never was, and returns the tokens of the take-overs that follow. */
+function tokensAfterFalseHint(story: Story, token: number): number[] {
+  const { address } = story.settledLeader();
+  for (const { core } of story.cluster.nodes)
+    core.election?.directory.learn({ address, token, released: true });
+  story.pass(10 * LEASE_MS);
+  expect(story.cluster.leaders()).toHaveLength(1);
+  return story.observer.tokens.slice(1);
+}
+
+test("on a store that ignores the minimum, a false hint ends at most one term", () => {
+  expect(tokensAfterFalseHint(new Story(), 2e15)).toHaveLength(1);
+});
+
+test("a hint near the last valid token does not get into the row", () => {
+  expect(tokensAfterFalseHint(new Story({ postgres: true }), LAST_MICROS)).toEqual([]);
+});

@@ -64,12 +64,11 @@ export class PostgresLocks extends LockTable {
   }
 
   override acquire(takeOver: TakeOver): TakeOverResult {
-    const { name, writer, leaseMs } = takeOver;
+    const { name, writer, leaseMs, minToken = 0 } = takeOver;
     const row = this.read(name);
     const isOfEarlierTimeline = row !== null && this.token(name) === null;
     const terms = isOfEarlierTimeline ? { ...takeOver, minAgeMs: Infinity } : takeOver;
     if (!mayTakeOver(row, terms)) return { kind: "refused", row };
-    const minToken = row === null ? 0 : (takeOver.minToken ?? 0);
     const token = Math.max(rising(this.wallClock.wallMicros(), row?.token ?? 0), minToken);
     const heartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? 1);
     this.#set(name, { token, writer, heartbeat, leaseMs, timeline: this.#timeline });

@@ -86,6 +86,7 @@ describeWithPostgres("locks on PostgreSQL", () => {
     const ahead = first.token + 86_400_000_000;
     expect(await takeOver(first.token, ahead)).toBe(ahead);
     expect(await takeOver(ahead, first.token)).toBe(ahead + 1);
+    expect((await takeFence(store, "new", { minToken: ahead })).token).toBe(ahead);
   });
 
   test("tokens rise above the greatest removed one, also if the clock is behind it", async () => {

@@ -20,8 +20,8 @@ export class CommitChecker implements CommitObserver {
   /** Promotions of a replica, and the ids of the versions that were lost, by key. */
   promotions = 0;
   readonly lostVersions = new Map<string, Set<string>>();
-  /** The grants of the permits whose rows were lost. */
-  readonly lostGrants = new Set<string>();
+  /** The times at which the rows of permits were lost, by grant. */
+  readonly lostGrants = new Map<string, number>();
   /** Latest writer of the leader lock's row, and the time of the write. */
   holder: string | null = null;
   heldSince = 0;
@@ -59,7 +59,7 @@ export class CommitChecker implements CommitObserver {
       this.named.clear();
     }
     for (const { key, id, value } of lost ?? []) {
-      if (key.startsWith(CALLER_PREFIX)) this.lostGrants.add(JSON.parse(value).grant);
+      if (key.startsWith(CALLER_PREFIX)) this.lostGrants.set(JSON.parse(value).grant, at);
       this.lostVersions.set(key, (this.lostVersions.get(key) ?? new Set()).add(id));
     }
     this.#token = null;

@@ -38,6 +38,9 @@ const LEADS_AGAIN_MS = slowest(leaseTiming(LEASE_MS).takeOverAgeMs + LEASE_MS / 
 /** Additional time if a Go contender left a marker. */
 const PAST_MARKER_MS = slowest(leaseTiming(LEASE_MS).takeOverAgeMs);
 
+/** Maximum time for which a permit is held after a promotion has lost its row: the old leader may still renew it. */
+const LOST_PERMIT_MS = slowest(LEASE_MS + permitTiming(LEASE_MS).leaseMs);
+
 /** Maximum time of a watcher's last read, with one retry. */
 const WATCHED_MS = 20_000;
 
@@ -99,10 +102,11 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   const registers = new RegisterWorkload(cluster, databaseJumps ? 0 : 0.3);
   const locks = new LockWorkload(cluster);
   // A permit whose row an asynchronous replica lacks is held beyond the limit: docs/operate/postgres.md.
-  const permits = new PermitWorkload(
-    cluster,
-    (claim) => claim instanceof HeldPermit && observer.lostGrants.has(claim.claim.grant),
-  );
+  const permits = new PermitWorkload(cluster, (claim) => {
+    const lostAt =
+      claim instanceof HeldPermit ? observer.lostGrants.get(claim.claim.grant) : undefined;
+    return lostAt !== undefined && scheduler.now < lostAt + LOST_PERMIT_MS;
+  });
   const watches = new WatchWorkload(cluster);
   const hasManyNames = keys !== null && seed % 15 === 9;
   const manyNames = hasManyNames ? new ManyNames(cluster, keys.readers) : null;

@@ -70,7 +70,7 @@ export class LogFormat {
     const { runtime, putTimeoutMs, shutdown } = this.options;
     using operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     operation.check();
-    const search = () => this.#searchObstacle(what);
+    const search = () => this.#findObstacleShared(what);
     // An earlier call's search may fail by an outage that is over.
     const obstacle = await operation.race(this.#obstacle?.catch(search) ?? search());
     if (obstacle !== null) throw new HedgerowError("not_supported", `${what}: ${obstacle}`);
@@ -113,7 +113,7 @@ export class LogFormat {
     this.#refresh({ signal: this.options.shutdown }).catch(() => {});
   }
 
-  #searchObstacle(what: string): Promise<string | null> {
+  #findObstacleShared(what: string): Promise<string | null> {
     this.#obstacle ??= this.#findObstacle(what).finally(() => {
       this.#obstacle = null;
     });

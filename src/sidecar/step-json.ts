@@ -43,11 +43,13 @@ export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutc
   const response = responseOf(text);
   if (response.delete && response.state)
     throw responseError("has delete and state: give one of them");
-  const tooDeep = (problem: string) =>
+  const tooDeepError = (problem: string) =>
     responseError(`changes a state that ${problem}: use fewer levels`);
   return {
     reply: replyOf(response),
-    state: response.state ? unlessTooDeep(() => changedState(text, stored), tooDeep) : undefined,
+    state: response.state
+      ? unlessTooDeep(() => changedState(text, stored), tooDeepError)
+      : undefined,
     alarmInMs: response.alarmInMs ?? undefined,
     cancelAlarm: response.cancelAlarm ?? undefined,
     delete: response.delete ?? undefined,

@@ -37,3 +37,14 @@ test("with hedge's protocol a Go leader counts, even if its token is smaller tha
   directory.learn(next);
   expect(directory.leader).toEqual(next);
 });
+
+test("an own term counts as released only if another address has held its token", () => {
+  const own = { address: "own:1", token: 5, released: false };
+  const leaderAfter = (address: string) => {
+    const directory = new LeaderDirectory();
+    directory.learn({ ...own, address });
+    directory.learnOwnTerm(own);
+    return directory.leader;
+  };
+  expect([leaderAfter("own:1"), leaderAfter("other:1")]).toEqual([own, null]);
+});

@@ -267,6 +267,19 @@ func TestStateThatWouldNotComeBackFailsAndNamesItsField(t *testing.T) {
 	}
 }
 
+func TestStateTooDeepToLoadIsNotStored(t *testing.T) {
+	type nest []nest
+	type state struct{ Nest nest }
+	deepen := func(s *state) {
+		for range 10_000 {
+			s.Nest = nest{s.Nest}
+		}
+	}
+	expectStart(t, afterStep(state{}, "", deepen), `not stored: has a cycle, or more than 1000 levels, in the field "Nest`)
+	widen := func(s *state) { s.Nest = slices.Repeat(nest{{}}, 10_000) }
+	expectStart(t, afterStep(state{}, "", widen), `{"Nest":[[],[],`)
+}
+
 // byPointer converts itself, but only where encoding/json can take its address.
 type byPointer struct{ count int }
 

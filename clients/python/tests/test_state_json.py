@@ -180,6 +180,13 @@ def test_a_type_without_an_initial_state_is_refused(kind: type, problem: str) ->
         hedgerow.KeyState(kind, on_message=lambda *_: None)
 
 
+def nested_lists(levels: int) -> object:
+    items: list[object] = []
+    for _ in range(levels):
+        items = [items]
+    return items
+
+
 def cycle() -> object:
     items: list[object] = []
     items.append(items)
@@ -206,6 +213,7 @@ def cycle() -> object:
         (Any, [{"a": 1}] * 9 + [{1: 1}], "'item.9' has a key that is int"),
         (Any, [{"a": 1}] * 9 + [{"a": (1,)}], "'item.9.a' is tuple"),
         (Any, cycle(), "it contains itself"),
+        (Any, nested_lists(10_000), "too many levels"),
     ],
 )
 def test_a_value_that_would_not_return_fails_the_step(annotation: object, value: object, problem: str) -> None:

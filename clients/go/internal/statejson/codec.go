@@ -17,6 +17,9 @@ import (
 	"unicode/utf8"
 )
 
+// Maximum levels that encoding/json decodes. It encodes any number.
+const maxDecodedDepth = 10_000
+
 // Codec converts the states of one type. It is safe for concurrent use.
 type Codec[T any] struct {
 	traits  traits
@@ -80,7 +83,8 @@ func (c *Codec[T]) Encode(state *T) (string, error) {
 	text, err := c.marshal(state)
 	// encoding/json replaces the invalid bytes of a string.
 	mayBeReplaced := strings.Contains(text, `\ufffd`) || strings.Contains(text, "\ufffd")
-	if err != nil || mayBeReplaced || c.traits.hasAny || c.traits.hasUnstored {
+	mayBeTooDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxDecodedDepth
+	if err != nil || mayBeReplaced || mayBeTooDeep || c.traits.hasAny || c.traits.hasUnstored {
 		if found := (search{}).find(reflect.ValueOf(state)); found != nil {
 			return "", found
 		}

@@ -30,6 +30,13 @@ interface SilentLeader {
   missed: number;
 }
 
+/** The lock's row when last read. Its times are by this node's clock. */
+interface SeenRow extends Pick<LockRow, "writer" | "heartbeatId"> {
+  readonly readAt: number;
+  /** Earliest possible time of the heartbeat. */
+  readonly renewedAt: number;
+}
+
 /**
  * Pings the leader. If the leader does not respond but still renews its lease, it is cut off from this node. The
  * monitor then asks the leader, through the store, to yield, until this node reaches a leader. It also reports a leader
@@ -37,8 +44,7 @@ interface SilentLeader {
  */
 export class LeaderMonitor {
   #silent: SilentLeader | null = null;
-  /** Writer of the lock's row when last read, and time of the row's heartbeat by this node's clock. */
-  #seen: { readonly writer: string; readonly renewedAt: number } | null = null;
+  #seen: SeenRow | null = null;
   /** Token of the leader at the last successful ping. */
   #checkedToken: number | null = null;
   readonly #stopped = new AbortController();
@@ -60,8 +66,16 @@ export class LeaderMonitor {
   }
 
   /** Called with each row of the lock that was read. */
-  onRow({ writer, ageMs }: LockRow): void {
-    this.#seen = { writer, renewedAt: this.#now() - (ageMs ?? Number.POSITIVE_INFINITY) };
+  onRow({ writer, heartbeatId, ageMs }: LockRow): void {
+    const readAt = this.#now();
+    let renewedAt = readAt - (ageMs ?? Number.POSITIVE_INFINITY);
+    if (this.options.store.lacksAges === true) {
+      // The age counts from the heartbeat's first read, which may follow the leader's crash.
+      const last = this.#seen;
+      const earliest = last?.heartbeatId === heartbeatId ? last.renewedAt : last?.readAt;
+      renewedAt = Math.min(renewedAt, earliest ?? Number.NEGATIVE_INFINITY);
+    }
+    this.#seen = { writer, heartbeatId, readAt, renewedAt };
   }
 
   async #run(): Promise<void> {

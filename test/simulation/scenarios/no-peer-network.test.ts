@@ -123,3 +123,15 @@ test("two followers with one address name it in their logs", () => {
   const cause = `another node keeps announcing this node's address ${address}: give each node its own --peer-addr`;
   story.until("a node logs the cause", MINUTE_MS, () => logged(cause).length > 0);
 });
+
+test.each([0, 0.2, 0.4, 0.6, 0.8])(
+  "on PostgreSQL, a leader that crashes at %d of a lease is not taken for one that is cut off",
+  (share) => {
+    story = new ScheduleStory({ postgres: true });
+    const leader = story.settledLeader();
+    story.pass((3 + share) * LEASE_MS);
+    story.cluster.crash(leader);
+    story.untilAnotherLeads(leader, 3 * LEASE_MS);
+    expect(logged("renews its lease")).toEqual([]);
+  },
+);

@@ -286,8 +286,16 @@ export class Election {
     this.#sharedAddress.onRow(row);
     this.learnRow(row);
     const { leader } = this.options.directory;
+    if (row.writer !== leader?.address) this.#contactOutdatedHolder(row);
     if (leader === null || leader.address === this.options.self) return;
     this.options.onOtherLeader(leader.address, leader.address === row.writer);
+  }
+
+  /** The row's holder may know no node that knows the newer term: DESIGN.md. */
+  #contactOutdatedHolder({ writer, ageMs, isGoTerm = false }: LockRow): void {
+    const { self, onNodeFound } = this.options;
+    if (ageMs !== Infinity && !isGoTerm && writer !== self && isAddress(writer))
+      onNodeFound(writer);
   }
 
   #onLeaseChange(leads: boolean, token: number, why: string): void {

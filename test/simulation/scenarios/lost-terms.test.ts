@@ -2,6 +2,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LAST_MICROS } from "../../../src/store/store-rules.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
 import { LEASE_MS, Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
@@ -65,6 +66,27 @@ for (const [which, isSameToken] of [
     cluster.restart(lostLeader);
     cluster.resume(other);
     expectGreaterTerm(story, lostToken);
+  });
+
+  test(`a new node that has taken ${which} token is found by a node that it has never met`, () => {
+    const story = new Story({ postgres: true });
+    const { cluster } = story;
+    const namedInRow = story.settledLeader();
+    const lostToken = loseTakeOver(story, isSameToken);
+    const crashed = [namedInRow, story.leaderFirst()[0]];
+    const survivor = cluster.nodes.find((node) => !crashed.includes(node)) as SimulatedNode;
+    for (const node of crashed) cluster.crash(node);
+    cluster.pause(survivor);
+    const added = cluster.add("10.0.0.9:8080");
+    story.until("the new node leads", 5 * LEASE_MS, () => added.core.isLeader);
+    expect(Number(added.core.token)).toBeLessThanOrEqual(lostToken);
+    story.pass(5 * LEASE_MS);
+    cluster.resume(survivor);
+    story.until("both nodes know a greater token", 5 * LEASE_MS, () =>
+      [survivor, added].every(({ core }) => Number(core.token) > lostToken),
+    );
+    story.value(survivor.core.messaging.sendToLeader("hello"));
+    expect(story.wrong).toEqual([]);
   });
 }
 

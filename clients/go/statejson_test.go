@@ -270,14 +270,16 @@ func TestStateThatWouldNotComeBackFailsAndNamesItsField(t *testing.T) {
 func TestStateTooDeepToLoadIsNotStored(t *testing.T) {
 	type nest []nest
 	type state struct{ Nest nest }
-	deepen := func(s *state) {
-		for range 10_000 {
-			s.Nest = nest{s.Nest}
+	nested := func(levels int) (n nest) {
+		for range levels {
+			n = nest{n}
 		}
+		return n
 	}
+	deepen := func(s *state) { s.Nest = nested(10_000) }
 	expectStart(t, afterStep(state{}, "", deepen), `not stored: has a cycle, or more than 1000 levels, in the field "Nest`)
-	widen := func(s *state) { s.Nest = slices.Repeat(nest{{}}, 10_000) }
-	expectStart(t, afterStep(state{}, "", widen), `{"Nest":[[],[],`)
+	widen := func(s *state) { s.Nest = slices.Repeat(nest{nested(2_000)}, 6) }
+	expectStart(t, afterStep(state{}, "", widen), `{"Nest":[[[`)
 }
 
 // byPointer converts itself, but only where encoding/json can take its address.

@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 )
 
-// Maximum levels that encoding/json decodes. It encodes any number.
+// Maximum depth that encoding/json decodes. Its encoder has no limit.
 const maxDecodedDepth = 10_000
 
 // Codec converts the states of one type. It is safe for concurrent use.
@@ -83,8 +83,8 @@ func (c *Codec[T]) Encode(state *T) (string, error) {
 	text, err := c.marshal(state)
 	// encoding/json replaces the invalid bytes of a string.
 	mayBeReplaced := strings.Contains(text, `\ufffd`) || strings.Contains(text, "\ufffd")
-	mayBeTooDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxDecodedDepth
-	if err != nil || mayBeReplaced || mayBeTooDeep || c.traits.hasAny || c.traits.hasUnstored {
+	isTooDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxDecodedDepth && !json.Valid([]byte(text))
+	if err != nil || mayBeReplaced || isTooDeep || c.traits.hasAny || c.traits.hasUnstored {
 		if found := (search{}).find(reflect.ValueOf(state)); found != nil {
 			return "", found
 		}

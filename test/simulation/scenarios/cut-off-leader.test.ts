@@ -35,6 +35,18 @@ test("a leader that no other node reaches yields: messages of the others arrive 
   expect(story.observer.tokens.length).toBe(takeOvers);
 });
 
+test.each(Array.from({ length: 20 }, (_, n) => n))(
+  "on PostgreSQL they also arrive within three leases, after a cut at %d twentieths of a lease",
+  (phase) => {
+    story = new Story({ postgres: true }, phase + 1);
+    story.settledLeader();
+    story.pass((phase / 20) * LEASE_MS);
+    const { error, tookMs } = send(cutOff()[1]);
+    expect(error).toBeNull();
+    expect(tookMs).toBeLessThan(3 * LEASE_MS);
+  },
+);
+
 test.each([
   [2, 0],
   [4, 1],

@@ -45,7 +45,7 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
   readonly reached: () => readonly Address[];
   /** Called after each read of the row while another node leads. `isCertain`: the row itself names that node. */
   readonly onOtherLeader: (address: Address, isCertain: boolean) => void;
-  /** Called with the address of a Hedgerow node that the store names, while this node can join no leader. */
+  /** Called with the address of a Hedgerow node that the store names, and that may not be a member yet. */
   readonly onNodeFound: (address: Address) => void;
   /** Milliseconds for which this node must leave a free lock to members with an attached process. Default 0. */
   readonly stayOutMs?: (() => number) | undefined;
@@ -285,16 +285,17 @@ export class Election {
     this.#monitor.onRow(row);
     this.#sharedAddress.onRow(row);
     this.learnRow(row);
+    this.#contactRowHolder(row);
     const { leader } = this.options.directory;
-    if (row.writer !== leader?.address) this.#contactOutdatedHolder(row);
     if (leader === null || leader.address === this.options.self) return;
     this.options.onOtherLeader(leader.address, leader.address === row.writer);
   }
 
-  /** The row's holder may know no node that knows the newer term: DESIGN.md. */
-  #contactOutdatedHolder({ writer, ageMs, isGoTerm = false }: LockRow): void {
-    const { self, onNodeFound } = this.options;
-    if (ageMs !== Infinity && !isGoTerm && writer !== self && isAddress(writer))
+  /** Contacts a holder that this node does not accept as the leader, so the holder learns of the greater token. */
+  #contactRowHolder({ writer, ageMs, isGoTerm = false }: LockRow): void {
+    const { self, directory, onNodeFound } = this.options;
+    const isOtherNode = writer !== self && !isGoTerm && isAddress(writer);
+    if (isOtherNode && ageMs !== Infinity && writer !== directory.leader?.address)
       onNodeFound(writer);
   }
 

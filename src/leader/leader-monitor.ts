@@ -33,7 +33,7 @@ interface SilentLeader {
 /** The lock's row when last read. Its times are by this node's clock. */
 interface SeenRow extends Pick<LockRow, "writer" | "heartbeatId"> {
   readonly readAt: number;
-  /** Earliest possible time of the heartbeat. */
+  /** Time of the heartbeat. Without ages, the time of the last read that did not show it. */
   readonly renewedAt: number;
 }
 

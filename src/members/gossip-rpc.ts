@@ -143,7 +143,7 @@ export class GossipRpc {
 
   /**
    * Like `sync`, but only logs errors, since a false claim about settings must not stop this node. With `mustAgree`,
-   * which is set for the holder of the lock's row, different settings do stop this node.
+   * which is set for the leader that the lock's row names, different settings do stop this node.
    */
   syncQuietly(address: string, mustAgree = false): Promise<void> {
     return this.sync(address).catch((error: unknown) => {

@@ -42,6 +42,8 @@ export const RELEASE_104A0BD9 = new Release("104a0bd9");
 export const RELEASE_57A2479A = new Release("57a2479a");
 /** Version 0.5.0. The first one with batch methods, pauses, attached processes and export files. */
 export const RELEASE_91C23CB3 = new Release("91c23cb3");
+/** Version 0.6.0. The first one with feeds, topics, states, alarms and intervals. */
+export const RELEASE_DD91C41B = new Release("dd91c41b");
 export const LAST_RELEASE = RELEASE_91C23CB3;
 export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9];
 export const RELEASES_WITHOUT_BATCHES = [...RELEASES_WITHOUT_DELETES, RELEASE_57A2479A];

@@ -39,7 +39,7 @@ interface Pod {
 export class LoopbackNamespace {
   /** Command of each image that pods can pull. */
   readonly images = new Map<string, readonly string[]>([
-    ["registry.example/hedgerow:0.6.0", PROGRAM],
+    ["registry.example/hedgerow:0.7.0", PROGRAM],
   ]);
   readonly #resources = new Map<string, Resource>();
   readonly #pods: Pod[] = [];

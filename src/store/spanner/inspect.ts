@@ -176,6 +176,8 @@ function* compareTable(wanted: Table, found: readonly SchemaObject[]): Generator
   if (column === null) {
     return yield `${table} is an index on ${type}, and no table can have its name: ${rename}`;
   }
+  const spindleV3 = wanted.flag === "--lock-table" ? spindleV3Problem(found) : null;
+  if (spindleV3 !== null) return yield spindleV3;
   const wantedKey = wanted.primaryKey.join(", ");
   if (!same(primaryKey, wantedKey)) {
     yield `${table} has the primary key (${primaryKey}) instead of (${wantedKey}): ${replace}`;
@@ -212,6 +214,19 @@ function* compareTable(wanted: Table, found: readonly SchemaObject[]): Generator
     const fix = `give it a default, or ${rename}`;
     yield `column ${other.column} of ${table} is NOT NULL, and Hedgerow does not write it: ${fix}`;
   }
+}
+
+/**
+ * Recognizes the lock table of spindle v3, whose renewals advance `token`. Hedgerow would take its rows for released, and
+ * it would take Hedgerow's for expired. Only `owner` decides, since an older release may have added the other columns.
+ */
+function spindleV3Problem(columns: readonly SchemaObject[]): string | null {
+  const found = columns.find(({ column }) => same(column ?? "", "owner"));
+  if (found === undefined) return null;
+  const { owner: table, column } = found;
+  const problem = `${table} has the column ${column} of spindle v3, whose leader would lead beside Hedgerow's`;
+  const fix = `stop all Go processes that use the table, then run ALTER TABLE ${table} DROP COLUMN ${column}`;
+  return `${problem}: ${fix}, or see docs/operate/from-hedge.md#from-version-3`;
 }
 
 /** Compares a log's index by time with what has its name. Returns null if nothing is wrong. */

@@ -70,6 +70,19 @@ test("other programs' columns are accepted if rows can be written without them",
   ]);
 });
 
+test.each([
+  ["as spindle v3 creates it", ["name", "token"]],
+  ["with the columns that an older release has added", ["name", "token", "heartbeat", "writer"]],
+])("a lock table with an owner is refused, and lacks nothing: %s", (_, names) => {
+  const owner = { ...made(LOCK)[3], column: "Owner" } as SchemaObject;
+  const others = made(LOCK).filter(({ column }) => names.includes(column ?? ""));
+  expect(compareTable(LOCK, [...others, owner])).toEqual({
+    problems: [expect.stringMatching(/spindle v3.*: stop .*DROP COLUMN Owner/)],
+    missing: [],
+  });
+  expect(compareTable(LOG, [...made(LOG), { ...owner, owner: LOG.name }])).toEqual(FINE);
+});
+
 const withKey = (table: Table, primaryKey: string) =>
   made(table).map((column) => ({ ...column, primaryKey }));
 test.each([

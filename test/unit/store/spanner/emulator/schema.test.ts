@@ -243,6 +243,41 @@ describeWithEmulator("serve on a database that is not ready", () => {
   });
 });
 
+describeWithEmulator("the lock table of spindle v3", () => {
+  const TIME = "TIMESTAMP OPTIONS (allow_commit_timestamp=true)";
+  test.each([
+    ["unchanged", ""],
+    ["after schema apply of an older release", `, heartbeat ${TIME}, writer STRING(MAX)`],
+  ])(
+    "%s, it is refused by schema apply, doctor and nodes, with a working fix",
+    async (_, added) => {
+      await using database = await freshDatabase([
+        `CREATE TABLE locktable (name STRING(MAX) NOT NULL, token ${TIME}, owner STRING(MAX)${added})
+       PRIMARY KEY (name)`,
+      ]);
+      const { host, path } = database;
+      const fix = "ALTER TABLE locktable DROP COLUMN owner";
+      const says = expect.stringContaining(fix);
+      expect(await apply(path)).toEqual({ code: 1, stdout: "", stderr: says });
+      const listeners = ["--http-addr", "127.0.0.1:0", "--peer-addr", "127.0.0.1:0"];
+      const doctor = await cliOn(
+        host,
+        "doctor",
+        "--json",
+        "--store",
+        `spanner:${path}`,
+        ...listeners,
+      );
+      expect(JSON.parse(doctor.stdout)).toContainEqual({ check: "schema", ok: false, says });
+      await expect(open(path)).rejects.toMatchObject({ code: "store_failed", message: says });
+
+      await changeSchema(database, fix);
+      expect((await apply(path)).stdout).toContain("added table logtable");
+      await open(path);
+    },
+  );
+});
+
 describeWithEmulator("the log's format", () => {
   async function storedFormat(path: string): Promise<unknown> {
     await using sql = new Sql(await sharedEmulator(), path);

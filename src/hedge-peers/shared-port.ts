@@ -11,7 +11,7 @@ import { COMMAND_BYTES, errorLine, isCommand } from "./protocol.ts";
 
 /** Maximum milliseconds for a caller to send a line, to read one, and to close. */
 export const CALLER_TIMEOUT_MS = 30_000;
-/** Maximum connections that wait for their caller. Beyond this, the one that has waited longest is closed. */
+/** Maximum connections that wait for their caller, and maximum idle ones. Beyond this, the oldest of its kind is closed. */
 export const MAX_WAITING = 2_048;
 /** Bytes of all lines in progress, as a multiple of the longest line. */
 const BUDGET_LINES = 8;
@@ -38,6 +38,8 @@ export class SharedPort {
   readonly #open = new Map<SocketPipe, Promise<void>>();
   /** The longest waiting connection first. */
   readonly #waiting = new Set<SocketPipe>();
+  /** Connections in the pools of Go nodes, the longest idle one first. */
+  readonly #idle = new Set<SocketPipe>();
   readonly #budget: LineBudget;
   readonly #warner: RateLimitedWarner;
 
@@ -73,7 +75,7 @@ export class SharedPort {
   /** Gives the connections CLOSE_MS to deliver their last bytes, then aborts those that remain. */
   async close(): Promise<void> {
     this.stopAccepting();
-    for (const pipe of this.#waiting) if (!pipe.hasUnsent) pipe.end();
+    for (const pipe of this.#waiting.union(this.#idle)) if (!pipe.hasUnsent) pipe.end();
     using closing = new Operation(this.options.clock, "close", {}, CLOSE_MS);
     await closing.race(Promise.all(this.#open.values())).catch(() => {
       for (const pipe of this.#open.keys()) pipe.abort();
@@ -86,7 +88,14 @@ export class SharedPort {
     try {
       const start = await this.#awaitCaller(pipe, (wait) => connection.peek(COMMAND_BYTES, wait));
       if (start !== null && !isCommand(start)) return await this.#relay(connection);
-      while (await this.#serveLine(connection, from)) connection.refund();
+      for (;;) {
+        const command = await this.#awaitCaller(pipe, (wait) =>
+          connection.peek(COMMAND_BYTES, wait),
+        );
+        if (command === null || !(await this.#serveLine(connection, command, from))) break;
+        connection.refund();
+        if (command === "ALL") await this.#awaitReuse(connection);
+      }
       connection.discard();
       pipe.end();
       await this.#awaitCaller(pipe, (wait) => wait.race(connection.closed));
@@ -109,11 +118,9 @@ export class SharedPort {
   }
 
   /** Reads a request and writes its response. Returns whether another request may follow. */
-  async #serveLine(connection: LineConnection, from: string): Promise<boolean> {
+  async #serveLine(connection: LineConnection, command: string, from: string): Promise<boolean> {
     const { pipe } = connection;
     const write = (line: string) => this.#awaitCaller(pipe, (wait) => connection.write(line, wait));
-    const command = await this.#awaitCaller(pipe, (wait) => connection.peek(COMMAND_BYTES, wait));
-    if (command === null) return false;
     try {
       const line = await this.#awaitCaller(pipe, (wait) => connection.read(wait));
       const response = line === null ? null : await this.options.respond(line, from);
@@ -130,21 +137,35 @@ export class SharedPort {
     }
   }
 
+  /**
+   * Waits for the next byte after a broadcast. hedge pools such connections without a time limit, and its broadcast fails
+   * if it finds two closed ones. TCP's keep-alive ends those of a vanished node.
+   */
+  async #awaitReuse(connection: LineConnection): Promise<void> {
+    const step = (wait: Operation) => connection.peek(1, wait);
+    await this.#awaitCaller(connection.pipe, step, this.#idle, Infinity);
+  }
+
   /** Runs a step that the caller can delay, within the limits of time and of waiting connections. */
-  async #awaitCaller<T>(pipe: SocketPipe, step: (wait: Operation) => Promise<T>): Promise<T> {
-    using wait = new Operation(this.options.clock, "wait for the caller", {}, CALLER_TIMEOUT_MS);
-    this.#waiting.add(pipe);
-    if (this.#waiting.size > MAX_WAITING) this.#closeLongestWaiting();
+  async #awaitCaller<T>(
+    pipe: SocketPipe,
+    step: (wait: Operation) => Promise<T>,
+    waiting = this.#waiting,
+    timeoutMs = CALLER_TIMEOUT_MS,
+  ): Promise<T> {
+    using wait = new Operation(this.options.clock, "wait for the caller", {}, timeoutMs);
+    waiting.add(pipe);
+    if (waiting.size > MAX_WAITING) this.#closeLongestWaiting(waiting);
     try {
       return await step(wait);
     } finally {
-      this.#waiting.delete(pipe);
+      waiting.delete(pipe);
     }
   }
 
-  #closeLongestWaiting(): void {
-    const pipe = this.#waiting.values().next().value as SocketPipe; // the set is full
-    this.#waiting.delete(pipe);
+  #closeLongestWaiting(waiting: Set<SocketPipe>): void {
+    const pipe = waiting.values().next().value as SocketPipe; // the set is full
+    waiting.delete(pipe);
     this.#warner.warn("waiting", "too many silent connections at the peer port: closing some", {});
     pipe.abort();
   }

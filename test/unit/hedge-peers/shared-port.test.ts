@@ -91,15 +91,42 @@ test("while large calls use all memory, more are refused, pings pass, and the me
   for (const _ of [...calls, ...calls]) expect(await ask(address, line)).toBe(`ACK ${line.length}`);
 });
 
-test.each(["", "L", "SND a", "LDR\n"])("a caller that is silent after %j is cut", async (first) => {
+test.each(["", "L", "SND a", "LDR\n", "ALL a\nA"])(
+  "a caller that is silent after %j is cut",
+  async (first) => {
+    const { clock, dial } = openPort();
+    const socket = (await dial(first)).resume();
+    await until("the port waits", () => clock.timers.size === 1);
+    await untilStill(() => socket.bytesRead, 20);
+    clock.pass(CALLER_TIMEOUT_MS - 1);
+    expect(clock.timers.size).toBe(1);
+    clock.pass(1);
+    await until("it is cut", () => socket.closed);
+  },
+);
+
+test("a connection that is idle for a day after a broadcast serves the next one", async () => {
   const { clock, dial } = openPort();
-  const socket = (await dial(first)).resume();
-  await until("the port waits", () => clock.timers.size === 1);
+  const socket = await dial("ALL a\n");
+  await once(socket, "readable");
+  clock.pass(86_400_000);
   await untilStill(() => socket.bytesRead, 20);
-  clock.pass(CALLER_TIMEOUT_MS - 1);
-  expect(clock.timers.size).toBe(1);
-  clock.pass(1);
-  await until("it is cut", () => socket.closed);
+  socket.end("ALL ab\n");
+  expect(await readAll(socket)).toBe("ACK 5\nACK 6\n");
+});
+
+test("beyond the limit of idle connections the oldest is cut, and a silent caller displaces none", async () => {
+  const { address, dial } = openPort();
+  const sockets: Socket[] = [];
+  for (let i = 0; i <= MAX_WAITING; i++) {
+    const socket = await dial("ALL a\n");
+    await once(socket, "data");
+    sockets.push(socket);
+  }
+  await dial("");
+  expect(await ask(address, "HEY")).toBe("ACK 3");
+  await until("the oldest is cut", () => sockets[0]?.closed);
+  expect(await untilStill(() => sockets.filter(({ closed }) => closed).length, 20)).toBe(1);
 });
 
 test("beyond the limit of silent connections the oldest is cut, and callers of both kinds get through", async () => {

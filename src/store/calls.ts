@@ -57,15 +57,16 @@ export function fencedError(name: string): HedgerowError {
   );
 }
 
-/** The error of a write without a response. `database`: its name in messages. */
+/** The error of an unconfirmed write. `database`: its name in messages. `response`: the error that came instead. */
 export function unknownOutcomeError(
   what: string,
   database: string,
-  cause?: unknown,
+  { cause, response }: { readonly cause?: unknown; readonly response?: string | undefined } = {},
 ): HedgerowError {
+  const instead = response === undefined ? "" : `, and says ${response}`;
   return new HedgerowError(
     "outcome_unknown",
-    `${what}: ${database} did not confirm the commit: check whether it was written before you repeat the call`,
+    `${what}: ${database} did not confirm the commit${instead}: check whether it was written before you repeat the call`,
     { cause },
   );
 }

@@ -24,10 +24,16 @@ const TOO_MANY_CONNECTIONS = "53300";
 const LOCK_TIMEOUT = "55P03";
 const CANCELED = "57014";
 const IDLE_TIMEOUT = "57P05";
-const SHUTDOWN = ["57P01", "57P02", IDLE_TIMEOUT];
 const STARTING = "57P03";
 /** PgBouncer's code for all of its errors. Only the message distinguishes them. */
 const PROTOCOL_VIOLATION = "08P01";
+/** Codes that poolers give to both temporary and permanent errors. */
+const POOLER_STATES: ReadonlySet<string | null> = new Set([PROTOCOL_VIOLATION, "XX000", "58000"]);
+
+/** SQLSTATEs of a session that has ended, or whose statement has an unknown completion. */
+const SESSION_ENDED = /^(08|57P|25P0[34]|40003)/;
+/** Classes of a failure of the server or a proxy itself: resources, intervention, system, internal. */
+const SERVICE_FAILURE = /^(53|57|58|XX)/;
 
 /** Codes of Bun and the system for a broken connection. */
 const LOST = /^ERR_POSTGRES_(CONNECTION|IDLE|LIFETIME)|^ECONN|^EPIPE$|^ETIMEDOUT$/;
@@ -50,7 +56,7 @@ const POOLER_REFUSALS: readonly (readonly [message: RegExp, fix: string])[] = [
   [/no such database|database .* (does not exist|is not allowed)/i, "check the database's name"],
   [/(SSL|TLS) required|certificate/i, "check sslmode, sslcert and sslkey"],
   [
-    /auth(entication)? failed|no such user|role .* (does not exist|is not permitted)|login rejected|pg_hba|wrong password/i,
+    /auth(entication)? failed|no such user|user not found|role .* (does not exist|is not permitted)|login rejected|pg_hba|wrong password/i,
     "check user and password",
   ],
   [/permission denied for database/i, "grant the user CONNECT on the database"],
@@ -128,16 +134,25 @@ export function isDenied(error: unknown): boolean {
 /** Whether the server would fail a statement again: not for its connection, a conflict, its resources or a timeout. */
 export function isUnsupported(error: unknown): boolean {
   const state = sqlState(error);
-  return state !== null && !/^(08|40|53|57)/.test(state);
+  return state !== null && !isConnectionLost(error) && !/^(40|53|57)/.test(state);
 }
 
 export function isMissingTable(error: unknown): boolean {
   return sqlState(error) === UNDEFINED_TABLE;
 }
 
-/** Whether the server ended an idle session, and so has not read the statement. */
-export function isIdleTimeout(error: unknown): boolean {
-  return sqlState(error) === IDLE_TIMEOUT;
+/** Whether PostgreSQL itself raised the error. It always names the routine, and proxies name none. */
+function isFromServer(error: unknown): boolean {
+  return sqlState(error) !== null && Boolean((error as SQL.PostgresError).routine);
+}
+
+/**
+ * Whether the error proves that a sent statement did nothing: PostgreSQL itself has rolled it back, or has ended the
+ * session while it was idle. Any other error may have followed the commit.
+ */
+export function provesNotDone(error: unknown): boolean {
+  if (error instanceof HedgerowError) return error.code === "unavailable"; // see `Connection.run`
+  return isFromServer(error) && (sqlState(error) === IDLE_TIMEOUT || !isConnectionLost(error));
 }
 
 /** Whether the server has become a replica. Nothing was done, and another server is the primary. */
@@ -145,11 +160,15 @@ export function isReplica(error: unknown): boolean {
   return sqlState(error) === READ_ONLY;
 }
 
-/** Whether the connection ended while the statement ran. The statement may have been committed. */
+/** Whether the connection, or a proxy's connection to the server, has ended. The statement may have been committed. */
 export function isConnectionLost(error: unknown): boolean {
   const state = sqlState(error);
-  if (state !== null) return state.startsWith("08") || SHUTDOWN.includes(state);
-  return LOST.test(codeOf(error));
+  if (state === null) return LOST.test(codeOf(error));
+  const { severity } = error as SQL.PostgresError;
+  if (severity === "FATAL" || severity === "PANIC" || SESSION_ENDED.test(state)) return true;
+  // Bun has only the translated severity, so any other word than ERROR may mean FATAL.
+  const endsOnlyStatement = isFromServer(error) && (severity === "ERROR" || state === CANCELED);
+  return SERVICE_FAILURE.test(state) && !endsOnlyStatement;
 }
 
 /** Whether the next connection attempt may succeed. */
@@ -157,7 +176,7 @@ export function isTransient(error: unknown): boolean {
   const state = sqlState(error);
   if (poolerRefusalFix(error) !== null || UNUSABLE_TLS_FILE.test(messageOf(error))) return false;
   if (state !== null)
-    return isConnectionLost(error) || state === STARTING || state === TOO_MANY_CONNECTIONS;
+    return SESSION_ENDED.test(state) || (SERVICE_FAILURE.test(state) && isConnectionLost(error));
   if (error instanceof HedgerowError) return error.code === "unavailable";
   return !REFUSED.test(codeOf(error));
 }
@@ -178,11 +197,17 @@ function errorCodeOf(error: unknown): ErrorCode {
   return isRetryable ? "unavailable" : "store_failed";
 }
 
+/** The message and SQLSTATE of a server's or proxy's error; undefined for other errors. */
+export function quoteError(error: unknown): string | undefined {
+  const state = sqlState(error);
+  if (state === null) return undefined;
+  return `"${serverMessage(error as SQL.PostgresError, state)}" (SQLSTATE ${state})`;
+}
+
 function problemOf(error: unknown): string {
   const state = sqlState(error);
   if (state !== null) {
-    const message = serverMessage(error as SQL.PostgresError, state);
-    return `says "${message}" (SQLSTATE ${state}): ${poolerRefusalFix(error) ?? fixOf(state, message)}`;
+    return `says ${quoteError(error)}: ${poolerRefusalFix(error) ?? fixOf(state, messageOf(error))}`;
   }
   const [code, message] = [codeOf(error), messageOf(error)];
   if (UNUSABLE_TLS_FILE.test(message)) {
@@ -209,7 +234,7 @@ function serverMessage({ message, routine }: SQL.PostgresError, state: string): 
 
 /** The fix for a pooler's refusal that is permanent; null for other errors. */
 function poolerRefusalFix(error: unknown): string | null {
-  if (sqlState(error) !== PROTOCOL_VIOLATION) return null;
+  if (!POOLER_STATES.has(sqlState(error))) return null;
   return POOLER_REFUSALS.find(([message]) => message.test(messageOf(error)))?.[1] ?? null;
 }
 

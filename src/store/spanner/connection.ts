@@ -203,7 +203,7 @@ export class Connection implements AsyncDisposable {
     } catch (error) {
       if (!attempt.committing) throw error;
       this.#settled = Promise.all([this.#settled, cleanUp]).then(() => {});
-      throw unknownOutcomeError(operation.what, `spanner:${this.database}`, error);
+      throw unknownOutcomeError(operation.what, `spanner:${this.database}`, { cause: error });
     }
   }
 

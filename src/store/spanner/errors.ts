@@ -16,25 +16,13 @@ export const Grpc = {
   RESOURCE_EXHAUSTED: 8,
   FAILED_PRECONDITION: 9,
   ABORTED: 10,
+  OUT_OF_RANGE: 11,
   UNIMPLEMENTED: 12,
   INTERNAL: 13,
   UNAVAILABLE: 14,
   DATA_LOSS: 15,
   UNAUTHENTICATED: 16,
 } as const;
-
-/**
- * Codes after which the outcome of a commit is unknown. After other codes the commit has certainly not taken effect.
- */
-const UNKNOWN_OUTCOME_CODES: ReadonlySet<number | null> = new Set([
-  null,
-  Grpc.CANCELLED,
-  Grpc.UNKNOWN,
-  Grpc.DEADLINE_EXCEEDED,
-  Grpc.INTERNAL,
-  Grpc.UNAVAILABLE,
-  Grpc.DATA_LOSS,
-]);
 
 /** Codes that reject the call itself, so they say nothing about the state of its transaction. */
 const REJECTION_CODES: ReadonlySet<number | null> = new Set([
@@ -44,6 +32,21 @@ const REJECTION_CODES: ReadonlySet<number | null> = new Set([
   Grpc.UNAUTHENTICATED,
 ]);
 
+/** Codes with which Spanner refuses a commit. After any other code the outcome is unknown. */
+const NOT_DONE_CODES: ReadonlySet<number | null> = new Set([
+  ...REJECTION_CODES,
+  Grpc.INVALID_ARGUMENT,
+  Grpc.NOT_FOUND,
+  Grpc.ALREADY_EXISTS,
+  Grpc.FAILED_PRECONDITION,
+  Grpc.ABORTED,
+  Grpc.OUT_OF_RANGE,
+]);
+
+/** Texts with which gRPC's client itself gives one of those codes to a reset stream, or to a proxy's response. */
+const NOT_FROM_SPANNER =
+  /Bandwidth exhausted|Protocol not secure|Received (HTTP status|message)|(No message|Too many responses) received/;
+
 /** The gRPC status code of an error from Google's clients; null if the error did not come from Spanner. */
 export function grpcCode(error: unknown): number | null {
   if (!(error instanceof Error) || !("code" in error)) return null;
@@ -52,7 +55,8 @@ export function grpcCode(error: unknown): number | null {
 
 /** Whether the outcome of a commit with this gRPC error is unknown. Without credentials the commit was never sent. */
 export function isGrpcOutcomeUnknown(error: unknown): boolean {
-  return UNKNOWN_OUTCOME_CODES.has(grpcCode(error)) && !lacksCredentials(error);
+  if (lacksCredentials(error)) return false;
+  return !NOT_DONE_CODES.has(grpcCode(error)) || NOT_FROM_SPANNER.test(messageOf(error));
 }
 
 /** Whether a transaction may have been, or may still be, committed by an earlier attempt. */

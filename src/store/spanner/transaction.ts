@@ -198,10 +198,11 @@ export class SpannerTransaction {
       try {
         return await this.#commit({ transactionId }, this.#mutations);
       } catch (error) {
-        // A rejected retry does not always show the outcome of the first attempt.
-        const sessionGone = grpcCode(error) === Grpc.NOT_FOUND;
-        if (sent > 0) this.#committing = mayStillCommit(error) || sessionGone;
-        if (!this.#committing || sessionGone || this.operation.ended !== null) throw error;
+        // Only these two errors of a retry show the outcome of the first attempt.
+        if (sent > 0)
+          this.#committing = !isAborted(error) && grpcCode(error) !== Grpc.ALREADY_EXISTS;
+        if (!this.#committing || !mayStillCommit(error) || this.operation.ended !== null)
+          throw error;
         const pauseMs = backoffMs(random, sent, REPLAY_PAUSE_MS.first, REPLAY_PAUSE_MS.longest);
         await sleep(clock, pauseMs, this.operation.signal);
       }

@@ -14,7 +14,11 @@ const CORRUPT = 11;
 const FULL = 13;
 const CANTOPEN = 14;
 const PROTOCOL = 15;
+const CONSTRAINT = 19;
 const NOTADB = 26;
+
+/** Codes with which a commit fails before its last frame is written. */
+const NOT_COMMITTED: ReadonlySet<number> = new Set([BUSY, LOCKED, READONLY, FULL, CONSTRAINT]);
 
 const FIXES: Readonly<Record<number, string>> = {
   [NOMEM]: "out of memory: give the process more",
@@ -43,8 +47,8 @@ export function storeError(path: string, error: unknown, phase: Phase): Hedgerow
   if (!(error instanceof SQLiteError)) return HedgerowError.from(error);
   const primary = error.errno & 0xff;
   const fix = FIXES[primary] ?? messageOf(error);
-  // The frames of a commit may have reached the disk although the sync failed.
-  if (phase === "commit" && primary === IOERR) {
+  // The frames of a commit may have reached the disk although the sync or the update of the WAL's index failed.
+  if (phase === "commit" && !NOT_COMMITTED.has(primary)) {
     return new HedgerowError(
       "outcome_unknown",
       `SQLite file ${path}: ${fix}; then check whether the write was done`,

@@ -12,11 +12,39 @@ const HEAD_BYTES = 8;
  */
 export type UnknownParameters = "pass" | "drop" | "close" | { readonly state: string };
 
+/** The server's last message of a response outside a transaction: ReadyForQuery. */
+const READY = Buffer.from("Z\0\0\0\x05I");
+
+/** An error that the proxy sends in its own name. */
+export interface ProxyError {
+  readonly state: string;
+  readonly text: string;
+  /** Default: FATAL. The connection stays open only after ERROR. */
+  readonly severity?: string;
+  /** The function that raised the error. Only PostgreSQL's own errors name one. */
+  readonly routine?: string;
+}
+
+/** The proxy's response to a statement, in place of the server's. */
+export interface ProxyFailure {
+  /** `before`: the server does not get the statement. `after`: the server has committed it. */
+  readonly when: "before" | "after";
+  /** An error, or any bytes. */
+  readonly error: ProxyError | Buffer;
+}
+
+/** Whether a client's chunk has the values of a node's write, which name its generation. */
+export function isWrite(sent: string): boolean {
+  return /generation\/[\w-]{8}/.test(sent);
+}
+
 interface Link {
   readonly client: Socket;
   readonly server: Socket;
   /** `silent` passes nothing, not even the end. `reset` also closes the client's side when it sends. */
   state: "open" | "silent" | "reset";
+  /** Replaces the pending response. */
+  replacement: ProxyFailure["error"] | null;
 }
 
 export class PostgresProxy implements AsyncDisposable {
@@ -24,6 +52,12 @@ export class PostgresProxy implements AsyncDisposable {
   readonly sent: string[] = [];
   /** Forgets each connection whose client sends a chunk that matches. The server does not get that chunk. */
   forgetsAt: ((sent: string) => boolean) | null = null;
+  /** Chooses the statements that fail, by a client's chunk. */
+  failsAt: ((sent: string) => ProxyFailure | null) | null = null;
+  /** The response to each new connection. */
+  refusal: ProxyError | null = null;
+  /** Number of connections that got the refusal. */
+  refused = 0;
   readonly #links = new Set<Link>();
   #onSent: ((sent: string) => void) | null = null;
 
@@ -109,6 +143,10 @@ export class PostgresProxy implements AsyncDisposable {
     const onStartup = (message: Buffer) => {
       if (message.readInt32BE(4) === SSL_REQUEST) return void client.write("N");
       client.off("data", onStartup);
+      if (this.refusal !== null) {
+        this.refused++;
+        return void client.end(errorMessage(this.refusal));
+      }
       const pairs = message.toString("latin1", HEAD_BYTES).match(/[^\0]+\0[^\0]*\0/g) ?? [];
       const known = pairs.filter((pair) => !/^[^\0]*\./.test(pair));
       const { unknown } = this;
@@ -117,7 +155,7 @@ export class PostgresProxy implements AsyncDisposable {
       else if (unknown === "close") client.destroy();
       else
         client.end(
-          errorMessage(unknown.state, "Feature not supported: the proxy lacks this option"),
+          errorMessage({ ...unknown, text: "Feature not supported: the proxy lacks this option" }),
         );
     };
     client.on("data", onStartup);
@@ -126,7 +164,7 @@ export class PostgresProxy implements AsyncDisposable {
   #join(client: Socket, startup: Buffer): void {
     const { hostname, port } = new URL(`http://${this.target}`);
     const server = connect({ host: hostname, port: Number(port), noDelay: true });
-    const link: Link = { client, server, state: "open" };
+    const link: Link = { client, server, state: "open", replacement: null };
     this.#links.add(link);
     server.on("error", () => {}); // "close" follows
     server.write(startup);
@@ -135,10 +173,20 @@ export class PostgresProxy implements AsyncDisposable {
       this.sent.push(sent);
       if (link.state === "open") this.#onSent?.(sent);
       if (link.state === "open" && this.forgetsAt?.(sent)) link.state = "silent";
-      if (link.state === "open") server.write(chunk);
+      const failure = link.state === "open" ? this.failsAt?.(sent) : null;
+      if (failure?.when === "after") link.replacement = failure.error;
+      if (failure?.when === "before") respond(client, failure.error);
+      else if (link.state === "open") server.write(chunk);
       else if (link.state === "reset") client.resetAndDestroy();
     });
-    server.on("data", (chunk: Buffer) => link.state === "open" && client.write(chunk));
+    server.on("data", (chunk: Buffer) => {
+      if (link.state !== "open") return;
+      if (link.replacement === null) client.write(chunk);
+      else if (chunk.subarray(-READY.length).equals(READY)) {
+        respond(client, link.replacement);
+        link.replacement = null;
+      }
+    });
     client.on("close", () => link.state === "open" && server.end());
     server.on("close", () => link.state === "open" && client.end());
   }
@@ -153,8 +201,15 @@ function startupMessage(original: Buffer, pairs: readonly string[]): Buffer {
   return message;
 }
 
-function errorMessage(state: string, text: string): Buffer {
-  const message = Buffer.from(`E....SFATAL\0VFATAL\0C${state}\0M${text}\0\0`);
+function respond(client: Socket, error: ProxyFailure["error"]): void {
+  if (Buffer.isBuffer(error)) client.end(error);
+  else if (error.severity === "ERROR") client.write(Buffer.concat([errorMessage(error), READY]));
+  else client.end(errorMessage(error));
+}
+
+function errorMessage({ state, text, severity = "FATAL", routine }: ProxyError): Buffer {
+  const source = routine === undefined ? "" : `R${routine}\0`;
+  const message = Buffer.from(`E....S${severity}\0C${state}\0M${text}\0${source}\0`);
   message.writeInt32BE(message.length - 1, 1);
   return message;
 }

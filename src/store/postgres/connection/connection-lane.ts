@@ -14,12 +14,13 @@ import type { ConnectionPool, ConnectionRequest } from "./connection-pool.ts";
 import {
   isCanceled,
   isConnectionLost,
-  isIdleTimeout,
   isLockTimeout,
   isReplica,
   isRolledBack,
   isTransient,
   postgresError,
+  provesNotDone,
+  quoteError,
 } from "../errors.ts";
 import type { LaneName } from "./lane-limits.ts";
 
@@ -184,9 +185,9 @@ export class ConnectionLane {
         return await operation.race(pool.run(checkout, run));
       } catch (error) {
         const { ended } = operation;
-        const isLost =
-          sent && (error === ended || (isConnectionLost(error) && !isIdleTimeout(error)));
-        if (isLost && kind === "write") throw unknownOutcomeError(what, this.name);
+        const isLost = sent && (error === ended || !provesNotDone(error));
+        if (isLost && kind === "write")
+          throw unknownOutcomeError(what, this.name, { response: quoteError(error) });
         if (ended !== null) throw this.#endError(what, ended, failure ?? error);
         // An error of Bun's client after sending, such as a value that it cannot encode, would recur.
         const isRetryable = sent

@@ -109,6 +109,31 @@ describe("a commit without a response", () => {
     expect(world.spanner.of("read").length).toBe(1);
   });
 
+  test.each([
+    [Grpc.RESOURCE_EXHAUSTED, "Bandwidth exhausted or memory limit exceeded"],
+    [Grpc.RESOURCE_EXHAUSTED, "Received message larger than max (1752460652 vs 4194304)"],
+    [Grpc.PERMISSION_DENIED, "Protocol not secure enough"],
+    [Grpc.PERMISSION_DENIED, "Received HTTP status code 403"],
+    [Grpc.UNIMPLEMENTED, "No message received"],
+    [Grpc.UNIMPLEMENTED, "Too many responses received"],
+    [99, "an undefined code"],
+  ])("is unknown if the code %d does not come from Spanner: %s", async (code, message) => {
+    const world = new FakeWorld();
+    world.spanner.next("commit", Object.assign(new Error(message), { code }));
+    await expectCode(world.write(), "outcome_unknown");
+  });
+
+  test.each(["FAILED_PRECONDITION", "INVALID_ARGUMENT"] as const)(
+    "stays unknown if the repetition gets %s, as for a forgotten transaction",
+    async (name) => {
+      const world = new FakeWorld();
+      world.spanner.next("commit", { code: Grpc.UNAVAILABLE }, { code: Grpc[name] });
+      const ended = world.transact().catch(({ code }) => code);
+      await world.pass(200);
+      expect(await ended).toBe("outcome_unknown");
+    },
+  );
+
   test("did nothing if the repetition is rejected as a commit", async () => {
     const world = new FakeWorld();
     world.spanner.next("commit", { code: Grpc.INTERNAL }, { code: Grpc.ALREADY_EXISTS });

@@ -7,6 +7,7 @@ import { isBusy, storeError } from "../../../../src/store/sqlite/errors.ts";
 const BUSY_RECOVERY = 261;
 const IOERR_FSYNC = 1034;
 const CORRUPT_VTAB = 267;
+const NOMEM = 7;
 const FULL = 13;
 const READONLY_DIRECTORY = 1544;
 const CONSTRAINT = 19;
@@ -36,9 +37,11 @@ test("an error before the commit has written nothing, and names its fix", () => 
   }
 });
 
-test("only an input/output error of the commit itself leaves the outcome unknown", () => {
+test("an error of the commit leaves the outcome unknown if it can follow the last frame", () => {
   const codes: [number, ErrorCode][] = [
     [IOERR_FSYNC, "outcome_unknown"],
+    [NOMEM, "outcome_unknown"],
+    [CORRUPT_VTAB, "outcome_unknown"],
     [FULL, "store_failed"],
   ];
   for (const [errno, code] of codes) {

@@ -1,5 +1,5 @@
-// Attached processes and nodes of the last release, beside today's.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+// Attached processes and nodes of older releases, beside today's.
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, type ServedNode, startProcess } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
 import { freePort } from "../../kit/ports.ts";
-import { LAST_RELEASE, RELEASE_57A2479A } from "../../kit/released.ts";
+import { RELEASE_57A2479A, RELEASES_WITH_BATCHES_TO_RUN } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { buildDrivers, releasedDrivers } from "./drivers.ts";
@@ -46,17 +46,6 @@ type Service = Driver<ServiceEvent>;
 let builds = "";
 let programs: Record<Version, readonly string[]>;
 let drivers: Record<Version, Map<string, readonly string[]>>;
-
-beforeAll(async () => {
-  builds = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
-  const released = await LAST_RELEASE.extract(join(builds, "node"));
-  programs = { released: [process.execPath, released], current: PROGRAM };
-  drivers = {
-    released: new Map(await releasedDrivers(LAST_RELEASE, "attach-trial", builds)),
-    current: new Map(await buildDrivers(ATTACHED_DRIVERS, builds)),
-  };
-}, TIMEOUT_MS);
-afterAll(() => rm(builds, { recursive: true, force: true }));
 
 async function attachService(node: ServedNode, client: Version, language: string) {
   const proxy = await TcpProxy.before(new URL(node.url).host);
@@ -100,53 +89,6 @@ class Messages {
   }
 }
 
-test.each(LANGUAGES)(
-  "%s: with each client at the other version's node, an update and a roll-back keep one holder of each task, and lose no message",
-  async (language) => {
-    const folder = await temporaryFolder();
-    const messages = new Messages();
-    const startPod = async (version: Version, client: Version) => {
-      const node = await serve(folder, FLAGS, programs[version]);
-      return { node, service: await attachService(node, client, language) };
-    };
-    let pod = await startPod("released", "current");
-    const services = [pod.service];
-    await untilHasAllTasks(pod.service);
-
-    for (const [client, version] of DIRECTIONS) {
-      const former = pod;
-      pod = await startPod(version, client);
-      services.push(pod.service);
-      await messages.sendAll(former.service);
-      await messages.sendAll(pod.service);
-      former.service.signal("SIGTERM");
-      expect(await former.service.exited(), former.service.report).toBe(0);
-      former.node.process.child.kill("SIGTERM");
-      expect(await former.node.process.ended()).toBe(0);
-      await untilHasAllTasks(pod.service);
-      await messages.sendAll(pod.service);
-    }
-
-    const errors = holderErrors(services);
-    await using cluster = connect(pod.node.url, { timeoutMs: 60_000 });
-    for (const key of KEYS) {
-      const history = (await cluster.get(key, { limit: -1 })).map(({ value }) => value).reverse();
-      const increments = messages.sent.filter((message) => message.key === key);
-      errors.push(...counterErrors(increments, history));
-    }
-    const handled = services.flatMap((service) => serviceEventsOf(service, "handled"));
-    const sends = messages.sent.filter(({ method }) => method === "Send");
-    errors.push(
-      ...deliveryErrors(
-        sends,
-        handled.map(({ id }) => id),
-      ),
-    );
-    expect(errors).toEqual([]);
-  },
-  TIMEOUT_MS,
-);
-
 /** An address whose node should own one of the keys beside the node at `peer`. One of 64 addresses gets none. */
 function rivalAddress(peer: string): string {
   const placement = new ShardPlacement(SHARDS, "rendezvous");
@@ -177,22 +119,82 @@ async function replaceKilledNode(killed: Version, program: readonly string[], fl
   return attachService(other, "current", "Node");
 }
 
-test.each([...DIRECTIONS])(
-  "a %s node is killed: a %s node at its address releases no shard that is granted to its process",
-  async (killed, next) => {
-    const rival = await replaceKilledNode(killed, programs[next], FLAGS);
-    await Bun.sleep(HOLD_MS);
-    expect(serviceEventsOf(rival, "working")).toEqual([]);
-  },
-  TIMEOUT_MS,
-);
+describe.each(RELEASES_WITH_BATCHES_TO_RUN)("$name", (release) => {
+  beforeAll(async () => {
+    builds = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
+    const released = await release.extract(join(builds, "node"));
+    programs = { released: [process.execPath, released], current: PROGRAM };
+    drivers = {
+      released: new Map(await releasedDrivers(release, "attach-trial", builds)),
+      current: new Map(await buildDrivers(ATTACHED_DRIVERS, builds)),
+    };
+  }, TIMEOUT_MS);
+  afterAll(() => rm(builds, { recursive: true, force: true }));
 
-test(
-  "control: a node of 57a2479a, which knows no grants, releases these shards",
-  async () => {
-    const program = [process.execPath, await RELEASE_57A2479A.extract(await temporaryFolder())];
-    const rival = await replaceKilledNode("released", program, CLUSTER_FLAGS);
-    await until("the rival works", () => serviceEventsOf(rival, "working")[0]);
-  },
-  TIMEOUT_MS,
-);
+  test.each(LANGUAGES)(
+    "%s: with each client at the other version's node, an update and a roll-back keep one holder of each task, and lose no message",
+    async (language) => {
+      const folder = await temporaryFolder();
+      const messages = new Messages();
+      const startPod = async (version: Version, client: Version) => {
+        const node = await serve(folder, FLAGS, programs[version]);
+        return { node, service: await attachService(node, client, language) };
+      };
+      let pod = await startPod("released", "current");
+      const services = [pod.service];
+      await untilHasAllTasks(pod.service);
+
+      for (const [client, version] of DIRECTIONS) {
+        const former = pod;
+        pod = await startPod(version, client);
+        services.push(pod.service);
+        await messages.sendAll(former.service);
+        await messages.sendAll(pod.service);
+        former.service.signal("SIGTERM");
+        expect(await former.service.exited(), former.service.report).toBe(0);
+        former.node.process.child.kill("SIGTERM");
+        expect(await former.node.process.ended()).toBe(0);
+        await untilHasAllTasks(pod.service);
+        await messages.sendAll(pod.service);
+      }
+
+      const errors = holderErrors(services);
+      await using cluster = connect(pod.node.url, { timeoutMs: 60_000 });
+      for (const key of KEYS) {
+        const history = (await cluster.get(key, { limit: -1 })).map(({ value }) => value).reverse();
+        const increments = messages.sent.filter((message) => message.key === key);
+        errors.push(...counterErrors(increments, history));
+      }
+      const handled = services.flatMap((service) => serviceEventsOf(service, "handled"));
+      const sends = messages.sent.filter(({ method }) => method === "Send");
+      errors.push(
+        ...deliveryErrors(
+          sends,
+          handled.map(({ id }) => id),
+        ),
+      );
+      expect(errors).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
+
+  test.each([...DIRECTIONS])(
+    "a %s node is killed: a %s node at its address releases no shard that is granted to its process",
+    async (killed, next) => {
+      const rival = await replaceKilledNode(killed, programs[next], FLAGS);
+      await Bun.sleep(HOLD_MS);
+      expect(serviceEventsOf(rival, "working")).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "control: a node of 57a2479a, which knows no grants, releases these shards",
+    async () => {
+      const program = [process.execPath, await RELEASE_57A2479A.extract(await temporaryFolder())];
+      const rival = await replaceKilledNode("released", program, CLUSTER_FLAGS);
+      await until("the rival works", () => serviceEventsOf(rival, "working")[0]);
+    },
+    TIMEOUT_MS,
+  );
+});

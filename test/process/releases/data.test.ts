@@ -1,7 +1,12 @@
 // One version opens the database that the other version left behind.
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
-import { LAST_RELEASE, RELEASES_WITHOUT_DELETES } from "../../kit/released.ts";
+import {
+  LAST_RELEASE,
+  RELEASES_WITHOUT_BATCHES,
+  RELEASES_WITHOUT_DELETES,
+  RELEASES_WITHOUT_STATES,
+} from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES } from "../stores.ts";
 import { DIRECTIONS, leaderOf, type Pod, podsOn, runsOf, UPGRADES, versionsOf } from "./pod.ts";
@@ -130,7 +135,7 @@ for (const { release, kind } of UPGRADES) {
       TIMEOUT_MS,
     );
 
-    if (release !== LAST_RELEASE) return;
+    if (RELEASES_WITHOUT_BATCHES.includes(release)) return;
     test.each(directions)(
       "the %s library pauses a schedule: the %s library skips its times, resumes it, and may pause it beside the other",
       async (writing, reading) => {
@@ -158,6 +163,37 @@ for (const { release, kind } of UPGRADES) {
         await leaderOf([reader, other]);
         const paused = await reader.call("pauseSchedule");
         expect(await other.call("schedules")).toMatchObject([{ pausedAt: paused.pausedAt }]);
+      },
+      TIMEOUT_MS,
+    );
+
+    if (RELEASES_WITHOUT_STATES.includes(release)) return;
+    test.each(directions)(
+      "the %s library crashes: the %s library continues its states, alarms and intervals",
+      async (writing, reading) => {
+        const start = await podsOn(kind, release);
+        const options = { shards: SHARDS, hasCarts: true, lease: `${LEASE_MS}ms` };
+        const writer = await start(writing, options);
+        await writer.call("schedule", "ends", "@every 1s");
+        const run = await until("the job runs", () => runsOf(writer)[0]);
+        await writer.call("addToCart", "carts/later", "3600000");
+        const { alarmTime } = await writer.call("addToCart", "carts/later", "tea");
+        expect(alarmTime).toBeString();
+        await writer.call("addToCart", "carts/soon", "3000");
+        await writer.kill();
+
+        const reader = await start(reading, options);
+        expect(await reader.call("schedules")).toMatchObject([{ cron: "@every 1s" }]);
+        expect(await reader.call("addToCart", "carts/later", "milk")).toEqual({
+          items: ["3600000", "tea", "milk"],
+          alarmTime,
+        });
+        await until("the alarm fires", async () => {
+          const [stored] = await reader.call("get", "carts/soon");
+          return stored?.value === '{"items":["3000","alarm"]}';
+        });
+        await reader.call("schedule", "ends", "@every 1s");
+        await until("the job runs again", () => runsOf(reader).some(({ time }) => time > run.time));
       },
       TIMEOUT_MS,
     );

@@ -26,7 +26,7 @@ export async function releasedDrivers(
   folder: string,
 ): Promise<DriverCommand[]> {
   const root = join(folder, release.name);
-  await release.extract(root, `test/interop/${trial}`, "clients/go", "clients/python/src");
+  await release.extract(root, `test/interop/${trial}`, "clients");
   const source = (file: string) => join(root, "test/interop", trial, file);
   const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
   const python = ["env", sources, await installPythonClient()];

@@ -4,7 +4,7 @@ import { connect } from "../../../src/client/node.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
-import { LAST_RELEASE } from "../../kit/released.ts";
+import { RELEASE_91C23CB3, RELEASES_WITH_BATCHES } from "../../kit/released.ts";
 import { DIRECTIONS, type Version } from "./pod.ts";
 
 const HOUR_MS = 3_600_000;
@@ -15,11 +15,15 @@ const VALUES = {
   large: "€".repeat(100_000),
 };
 
-test.each([...DIRECTIONS])(
-  "the %s command exports keys: the %s command imports their values and lifetimes into another cluster",
-  async (exporting, importing) => {
+const TRANSFERS = RELEASES_WITH_BATCHES.flatMap((release) =>
+  DIRECTIONS.map((direction) => [release.name, ...direction, release] as const),
+);
+
+test.each(TRANSFERS)(
+  "%s: the %s command exports keys: the %s command imports their values and lifetimes into another cluster",
+  async (_, exporting, importing, release) => {
     const folder = await temporaryFolder();
-    const released = [process.execPath, await LAST_RELEASE.extract(join(folder, "released"))];
+    const released = [process.execPath, await release.extract(join(folder, "released"))];
     const programs = { released, current: PROGRAM };
     const run = async (version: Version, ...words: string[]) => {
       const command = startProcess(words, folder, {}, programs[version]);
@@ -48,9 +52,9 @@ test.each([...DIRECTIONS])(
   180_000,
 );
 
-test("a node of the last release ends a list of states that a current node began, and continues any other", async () => {
+test("a node of 0.5.0 ends a list of states that a current node began, and continues any other", async () => {
   const folder = await temporaryFolder();
-  const released = [process.execPath, await LAST_RELEASE.extract(join(folder, "released"))];
+  const released = [process.execPath, await RELEASE_91C23CB3.extract(join(folder, "released"))];
   const current = await serve(folder, ["--shards", "7", "--state-prefix", "games/"]);
   const older = await serve(folder, ["--shards", "7"], released);
   await using first = connect(current.url, { timeoutMs: 60_000 });

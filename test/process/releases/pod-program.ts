@@ -34,16 +34,30 @@ const TICK_MS = 250;
 const CALL = { timeoutMs: 60_000 };
 const LOCK_LEASE_MS = 60_000;
 
-const [path = "", options = ""] = process.argv.slice(2);
+const [path = "", json = ""] = process.argv.slice(2);
+const { hasCarts, ...options } = JSON.parse(json);
 const { Hedgerow, HedgerowError }: typeof library = await import(path);
 const send = (message: PodMessage): void => void process.send?.(message);
 
+/** A message adds an item. An item that is a number sets the alarm to as many milliseconds. */
+const CART: library.KeyState<{ items: string[] }, unknown> = {
+  initial: { items: [] },
+  onMessage({ items }, data, step) {
+    const item = new TextDecoder().decode(data);
+    items.push(item);
+    if (Number(item) > 0) step.setAlarm(Number(item));
+    return JSON.stringify({ items, alarmTime: step.alarmTime });
+  },
+  onAlarm: ({ items }) => items.push("alarm"),
+};
+
 const node: library.HedgerowNode = await Hedgerow.start({
   store: process.env.HEDGEROW_STORE ?? "sqlite:hedgerow.db",
-  ...("shards" in JSON.parse(options) && { onKey: appendLine }),
+  ...("shards" in options && { onKey: appendLine }),
+  ...(hasCarts && { keyStates: { "carts/": CART } }),
   onSend: (message) => message,
   onStream: (messages) => messages,
-  ...JSON.parse(options),
+  ...options,
 });
 
 /** Appends the message to the key's document. Two owners at once would lose a line, unless the fence stops one. */
@@ -85,6 +99,11 @@ const actions = {
     return JSON.parse(reply) as { owner: string; name: string; token: string };
   },
 
+  async addToCart(key: string, item: string) {
+    const reply = new TextDecoder().decode(await node.sendToOwner(key, item, CALL));
+    return JSON.parse(reply) as { items: string[]; alarmTime: string | null };
+  },
+
   send: async (text: string) => new TextDecoder().decode(await node.send(text, CALL)),
 
   /** Sends the text to the leader letter by letter, and returns the echo. */
@@ -124,11 +143,11 @@ const actions = {
   heldClaims: () => claims.filter(({ heldForMs }) => heldForMs > 0).length,
 
   /** Starts a schedule that is due several times a second, since cron expressions count minutes. */
-  schedule(job: "ends" | "hangs"): void {
+  schedule(job: "ends" | "hangs", cron = "* * * * *"): void {
     const parse = (_: string, after: number) =>
       new Date((Math.floor(after / TICK_MS) + 1) * TICK_MS);
     Object.assign(Bun.cron, { parse });
-    endSchedule = node.schedule("ticks", "* * * * *", async ({ time, attempt }) => {
+    endSchedule = node.schedule("ticks", cron, async ({ time, attempt }) => {
       send({ kind: "run", time: time.getTime(), attempt });
       if (job === "hangs") await new Promise(() => {});
     });

@@ -5,19 +5,14 @@ import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import { type ClusterStore, POSTGRES, SQLITE, type StoreKind } from "../stores.ts";
-import {
-  type Release,
-  RELEASE_104A0BD9,
-  RELEASE_57A2479A,
-  LAST_RELEASE,
-} from "../../kit/released.ts";
+import { type Release, RELEASE_104A0BD9, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
 import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";
 
 const PROGRAM = join(import.meta.dir, "pod-program.ts");
 const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
 /** Each release that has shards and schedules, on each store that needs no emulator. */
-export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A, LAST_RELEASE].flatMap((release) =>
+export const UPGRADES = [RELEASE_104A0BD9, ...RELEASES_WITH_CLIENTS].flatMap((release) =>
   [POSTGRES, SQLITE].map((kind) => ({ release, kind })),
 );
 
@@ -30,6 +25,8 @@ export const DIRECTIONS = [
 export type Version = "released" | "current";
 type PodOptions = Pick<HedgerowOptions, "shards" | "store"> & {
   readonly lease?: string | undefined;
+  /** Whether the pod has handlers for the states under `carts/`. */
+  readonly hasCarts?: boolean;
 };
 
 /** A running pod-program.ts. It is killed when the test is over. */

@@ -10,7 +10,7 @@ import { DRIVERS } from "../../interop/client-trial/drivers.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
-import { LAST_RELEASE, RELEASES_TO_RUN } from "../../kit/released.ts";
+import { RELEASES_TO_RUN, RELEASES_WITH_BATCHES_TO_RUN } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { buildDrivers, type DriverCommand, releasedDrivers } from "./drivers.ts";
@@ -158,11 +158,11 @@ test.each(RELEASES_TO_RUN)(
   TIMEOUT_MS,
 );
 
-test(
-  `at a current node, concurrent calls of each client of ${LAST_RELEASE.name} succeed, and a read-only token only reads`,
-  async () => {
+test.each(RELEASES_WITH_BATCHES_TO_RUN)(
+  "at a current node, concurrent calls of each client of $name succeed, and a read-only token only reads",
+  async (release) => {
     const folder = await temporaryFolder();
-    const drivers = await releasedDrivers(LAST_RELEASE, "client-trial", folder);
+    const drivers = await releasedDrivers(release, "client-trial", folder);
     await expectOutcomes(await serveWithTokens(folder, PROGRAM), () => false, drivers);
   },
   TIMEOUT_MS,

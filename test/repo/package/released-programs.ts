@@ -5,10 +5,12 @@ import {
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
   RELEASE_91C23CB3,
+  RELEASE_DD91C41B,
   type Release,
 } from "../../kit/released.ts";
 
-const DECLARATIONS = "src/gen/package";
+/** The folders in which releases have their declarations. */
+const DECLARATIONS = ["src/gen/package", "lib", "clients/node/lib"];
 
 /** Compiles only if today's library accepts all that a release accepted, and returns all that it returned. */
 const SUBSTITUTION = `
@@ -46,6 +48,7 @@ export function releasedPrograms(): Record<string, string> {
     ...examplesOf(RELEASE_104A0BD9, ["README.md", ...RELEASE_104A0BD9.files("docs")], 20),
     ...examplesOf(RELEASE_57A2479A, ["README.md", ...RELEASE_57A2479A.files("docs")], 28),
     ...examplesOf(RELEASE_91C23CB3, ["README.md", ...RELEASE_91C23CB3.files("docs")], 15),
+    ...examplesOf(RELEASE_DD91C41B, ["README.md", ...RELEASE_DD91C41B.files("docs")], 15),
   ];
   return {
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
@@ -57,6 +60,7 @@ export function releasedPrograms(): Record<string, string> {
     ...clusterSubstitutionOf(RELEASE_91C23CB3),
     [`${RELEASE_91C23CB3.name}/testing.d.ts`]: declarationsOf(RELEASE_91C23CB3, "testing.d.ts"),
     [`${RELEASE_91C23CB3.name}/client-substitution.ts`]: CLIENT_SUBSTITUTION,
+    ...packageSubstitutionOf(RELEASE_DD91C41B),
   };
 }
 
@@ -88,17 +92,33 @@ function substitutionOf(
 /** The same for a release that declares its errors in cluster.d.ts. */
 function clusterSubstitutionOf(release: Release): Record<string, string> {
   return substitutionOf(release, "cluster.d.ts", {
-    "cluster.d.ts": declarationsOf(release, "cluster.d.ts").replace(
-      /^type ErrorCode = .*/m,
-      'type ErrorCode = import("hedgerow").ErrorCode;',
-    ),
+    "cluster.d.ts": declarationsWithTodaysCodes(release, "cluster.d.ts"),
   });
+}
+
+/** The same for a release whose library and client each declare the errors. */
+function packageSubstitutionOf(release: Release): Record<string, string> {
+  return substitutionOf(release, "index.d.ts", {
+    "released-errors.d.ts": `${declarationsOf(release, "index.d.ts")}export type E = ErrorCode;`,
+    "index.d.ts": declarationsWithTodaysCodes(release, "index.d.ts"),
+    "client.d.ts": declarationsWithTodaysCodes(release, "client.d.ts"),
+    "testing.d.ts": declarationsOf(release, "testing.d.ts"),
+    "client-substitution.ts": CLIENT_SUBSTITUTION,
+  });
+}
+
+function declarationsWithTodaysCodes(release: Release, file: string): string {
+  return declarationsOf(release, file).replace(
+    /^type ErrorCode = .*/m,
+    'type ErrorCode = import("hedgerow").ErrorCode;',
+  );
 }
 
 /** Leaves out private members, since classes that have some are never equal to a copy. */
 function declarationsOf(release: Release, file: string): string {
+  const paths = DECLARATIONS.map((folder) => `${folder}/${file}`);
   return release
-    .text(`${DECLARATIONS}/${file}`)
+    .text(paths.find((path) => release.files(path).includes(path)) ?? file)
     .replace(/^ *(#private;|private (?!constructor).*)\n/gm, "");
 }
 

@@ -10,6 +10,7 @@ import {
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
   RELEASE_91C23CB3,
+  RELEASE_DD91C41B,
   RELEASES_TO_RUN,
   type Release,
 } from "../../kit/released.ts";
@@ -25,6 +26,7 @@ const TOURS: readonly (readonly [release: Release, page: string, line: string])[
   [RELEASE_104A0BD9, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_57A2479A, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_91C23CB3, "docs/reference/library.md", "one of three permits: exports"],
+  [RELEASE_DD91C41B, "docs/reference/library.md", "one of three permits: exports"],
 ];
 
 /** Output of a page's first example, with ADDRESS and TIME instead of addresses and times. */

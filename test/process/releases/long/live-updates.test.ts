@@ -1,4 +1,4 @@
-// Older releases have no feeds and no topics. Watches must work beside them, and topics must say what is missing.
+// Releases before 0.6.0 have no feeds and no topics. Watches must work beside them, and topics must say what is missing.
 import { expect, test } from "bun:test";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,7 +10,11 @@ import { preparedDrivers } from "../../../interop/client-trial/prepared-drivers.
 import { TopicTraffic } from "../../../interop/client-trial/topic-traffic.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
-import { LAST_RELEASE, RELEASES_TO_RUN, RELEASES_WITH_CLIENTS } from "../../../kit/released.ts";
+import {
+  RELEASE_91C23CB3,
+  RELEASES_WITH_CLIENTS,
+  RELEASES_WITHOUT_STATES,
+} from "../../../kit/released.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { until } from "../../../kit/wait.ts";
 import { BINARY, Cluster, freePlaces, Node, type Place } from "../../processes.ts";
@@ -56,7 +60,7 @@ async function expectWatchesWork(
   for (const { name, values } of consumers) expect(values, name).toEqual(["1", "2", "3"]);
 }
 
-test.each(RELEASES_TO_RUN)(
+test.each(RELEASES_WITHOUT_STATES)(
   "at a node of $name, each client watches and mirrors by single streams, and topics are not supported, also with a read-only token",
   async (release) => {
     const folder = await temporaryFolder();
@@ -133,11 +137,11 @@ test.each(RELEASES_WITH_CLIENTS)(
 );
 
 test(
-  `while a member is of ${LAST_RELEASE.name}, feeds work and subscribers get messages with repeated gaps, which end after its update`,
+  `while a member is of ${RELEASE_91C23CB3.name}, feeds work and subscribers get messages with repeated gaps, which end after its update`,
   async () => {
     const folder = await temporaryFolder();
     const binary = join(folder, "hedgerow");
-    const program = await LAST_RELEASE.extract(join(folder, "released"));
+    const program = await RELEASE_91C23CB3.extract(join(folder, "released"));
     await writeFile(binary, `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`, {
       mode: 0o755,
     });

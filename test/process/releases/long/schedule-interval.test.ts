@@ -4,7 +4,7 @@ import { connect } from "../../../../src/client/node.ts";
 import type { LogFields } from "../../../../src/index.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
-import { type Release, RELEASES_WITH_CLIENTS, RELEASE_91C23CB3 } from "../../../kit/released.ts";
+import { type Release, RELEASE_57A2479A, RELEASE_91C23CB3 } from "../../../kit/released.ts";
 import { start } from "../../../kit/started.ts";
 import { until } from "../../../kit/wait.ts";
 
@@ -76,7 +76,7 @@ test("@every waits for the update from 0.5.0, and a roll-back keeps its history 
   expect(warnings.filter((line) => line.includes("repaired"))).toEqual([]);
 }, 240_000);
 
-test.each(RELEASES_WITH_CLIENTS.map((release) => [release.name, release] as const))(
+test.each([RELEASE_57A2479A, RELEASE_91C23CB3].map((release) => [release.name, release] as const))(
   "a client's @every waits at a node of %s, then beside it, and begins after the update",
   async (_, release) => {
     const { logger, untilWarned, startOlder, startCurrent } = await clusterWith(release);

@@ -12,6 +12,7 @@ import type {
   WatchPrefixResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { PAGE_SIZE } from "../../keys/read/page.ts";
+import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
@@ -31,8 +32,10 @@ export function watchLog(
   { key, fromId, heartbeats }: WatchLogRequest,
   { signal }: HandlerContext,
 ): AsyncIterable<MessageInitShape<typeof WatchLogResponseSchema>> {
+  // The clients of all releases set both fields, and resume. Other callers may not.
+  const options = { fromId, signal, [IS_MOVABLE]: heartbeats && fromId !== undefined };
   async function* versions() {
-    for await (const entry of node.watch(key, { fromId, signal })) {
+    for await (const entry of node.watch(key, options)) {
       yield { entry: watchedToWire([entry])[0] };
     }
     throwIfEnded(signal);

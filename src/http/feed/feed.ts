@@ -1,6 +1,7 @@
 import type { HedgerowNode } from "../../api/node.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { ChangeFeedRequest, FeedItem } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { isLastingOutage } from "../../keys/watch/lasting-outage.ts";
 import type { FeedDirectory, ItemCounts, ListedFeed } from "../../node/feed-directory.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { handlerError } from "../../rpc/errors.ts";
@@ -103,7 +104,9 @@ export class Feed implements ListedFeed, PacedWork {
         parts.pacer.run(this);
       },
       onFailure: (group, error) => {
-        this.#fail(group, error);
+        // Behind a balancer only a new feed can reach another node. But subscriptions would lose messages.
+        if (isLastingOutage(error) && this.#topics.size === 0) this.#end(error);
+        else this.#fail(group, error);
         parts.pacer.run(this);
       },
     };

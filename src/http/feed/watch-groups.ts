@@ -4,6 +4,7 @@ import type { HedgerowNode } from "../../api/node.ts";
 import type { WatchBatch } from "../../api/watches.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { WatchLogRequest, WatchPrefixRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { NO_APPEND_ID } from "../../store/ports.ts";
 import { hasSameEntries, watchedToWire } from "../api/watched-entries.ts";
@@ -167,7 +168,8 @@ export class KeyGroup extends WatchGroup<LogEntry> {
   }
 
   protected openWatch(): AsyncIterator<LogEntry> {
-    return this.host.node.watch(this.request.key, { fromId: this.#fromId });
+    const options = { fromId: this.#fromId, [IS_MOVABLE]: this.hasPosition };
+    return this.host.node.watch(this.request.key, options);
   }
 
   /** The id `-` stands for whichever version the key has without appending. */

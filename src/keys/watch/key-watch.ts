@@ -1,4 +1,5 @@
 import type { LogEntry } from "../../api/keys.ts";
+import type { WatchOptions } from "../../api/watches.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import { checkVersionId } from "../../store/argument-checks.ts";
@@ -11,6 +12,7 @@ import {
 import { entryOf, isDeleted } from "../entry.ts";
 import { isPurge, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
+import { IS_MOVABLE, LASTING_OUTAGE_MS, type MovableWatch } from "./lasting-outage.ts";
 import {
   type PageSource,
   type ReadCaller,
@@ -66,12 +68,25 @@ export class KeyWatch {
   ) {}
 
   /** See HedgerowNode.watch. */
-  async *versions(fromId: string | undefined): AsyncGenerator<LogEntry, never, undefined> {
+  async *versions(watch: WatchOptions & MovableWatch): AsyncGenerator<LogEntry, never, undefined> {
     const { target, operation } = this;
     const { runtime } = this.options;
-    let position = await operation.race(this.#begin(fromId));
+    const { fromId, initial } = watch;
+    const maxOutageMs = watch[IS_MOVABLE] ? LASTING_OUTAGE_MS : Infinity;
+    const retry = <T>(read: () => Promise<T>) =>
+      readDespiteOutages(runtime, operation, read, maxOutageMs);
+    let position: KeyPosition;
+    if (initial) {
+      const { rows, readAt } = await retry(() => this.#readCurrent());
+      position = advance(START, rows, readAt);
+      if (position.exists) yield* rows.map(entryOf);
+    } else {
+      const begin = () => this.#begin(fromId);
+      // A watch for new versions cannot wait: it would miss those before its late start.
+      position = await (fromId === undefined ? operation.race(begin()) : retry(begin));
+    }
     for (;;) {
-      const read = await readDespiteOutages(runtime, operation, () => this.#readAfter(position));
+      const read = await retry(() => this.#readAfter(position));
       const { rows, more } = read.page;
       position = advance(position, rows, more ? position.completeAt : read.readAt);
       for (const row of rows) yield entryOf(row);
@@ -79,6 +94,16 @@ export class KeyWatch {
       if (more) await sleep(runtime.clock, 0, operation.signal);
       else await operation.race(target.changedSince(read));
     }
+  }
+
+  /** Reads the newest version with its value. `rows` is empty if the key has no version. */
+  async #readCurrent(): Promise<{ rows: StoredEntry[]; readAt: number }> {
+    const { key, reader } = this.target.source;
+    const readAt = this.options.runtime.clock.now();
+    const newest = await reader.readNewest(key, this.operation);
+    // If that version is erased meanwhile, all versions that are left follow it.
+    const row = newest && (await this.#find(newest));
+    return { rows: row === null ? [] : [row], readAt };
   }
 
   async #begin(fromId: string | undefined): Promise<KeyPosition> {

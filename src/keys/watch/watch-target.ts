@@ -2,6 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Clock, type Runtime } from "../../runtime/runtime.ts";
 import type { LookupOptions } from "../../store/ports.ts";
+import { lastingOutageError } from "./lasting-outage.ts";
 
 /** Options of one read. A watcher takes no missing row as final: it finds a late commit with a later read. */
 export const READ_LIMITS: LookupOptions = { timeoutMs: 5_000, ignoresAbandonedCommits: true };
@@ -151,17 +152,21 @@ export function isOutage(error: unknown): error is HedgerowError {
   return HedgerowError.is(error, "unavailable", "timeout", "overloaded");
 }
 
-/** Repeats a read while the store does not respond. Throws its other errors. */
+/** Repeats a read while the store does not respond, for up to `maxOutageMs`. Throws its other errors. */
 export async function readDespiteOutages<T>(
   { clock, random }: Runtime,
   operation: Operation,
   read: () => Promise<T>,
+  maxOutageMs = Infinity,
 ): Promise<T> {
+  const giveUpAt = clock.now() + maxOutageMs;
   for (let attempt = 0; ; attempt++) {
     try {
       return await operation.race(read());
     } catch (error) {
       if (!isOutage(error)) throw error;
+      // The first read may have spent that time in a queue.
+      if (attempt > 0 && clock.now() >= giveUpAt) throw lastingOutageError(error);
       const pauseMs = backoffMs(random, attempt, PAUSE_MS.first, PAUSE_MS.longest);
       await sleep(clock, pauseMs, operation.signal);
     }

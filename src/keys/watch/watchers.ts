@@ -1,6 +1,7 @@
 import type { LogEntry } from "../../api/keys.ts";
 import type { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
+import { onLeave } from "../../runtime/iteration.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
 import { checkPrefix } from "../read/prefix-rules.ts";
@@ -49,12 +50,13 @@ export class Watchers {
     return this.#size;
   }
 
-  watchKey(key: string, { fromId, signal }: WatchOptions): AsyncIterableIterator<LogEntry> {
+  watchKey(key: string, watch: WatchOptions): AsyncIterableIterator<LogEntry> {
     const { options } = this;
-    return this.#start(signal, (operation, uses) => {
+    const start = { ...watch }; // the caller may change its object before the loop begins
+    return this.#start(watch.signal, (operation, uses) => {
       checkUserKey(key, entryLimitsOf(options));
       const { target } = uses.use(this.#targets.useKey(key));
-      return new KeyWatch(target, operation, options).versions(fromId);
+      return new KeyWatch(target, operation, options).versions(start);
     });
   }
 
@@ -85,13 +87,10 @@ export class Watchers {
     // A caller that aborts between two items may never ask again.
     const leave = (): void => void items.return();
     const items = this.#run(call, signal, leave, watch);
-    const end = items.return.bind(items);
-    items.return = (value) => {
+    return onLeave(items, () => {
       call.hasLeft = true;
       operation.cancel(WATCHER_LEFT);
-      return end(value);
-    };
-    return items;
+    });
   }
 
   async *#run<T>(

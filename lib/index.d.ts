@@ -2293,6 +2293,11 @@ interface HedgerowOptions {
      * URL's password.
      */
     readonly storePassword?: (() => string | Promise<string>) | undefined;
+    /**
+     * true: if the database is down or refuses the node, `start` logs why and retries, until its `signal` or `timeoutMs`
+     * ends it. Meanwhile the listener of `http` is live but not ready. Default false: `start` throws the store's error.
+     */
+    readonly waitForStore?: boolean | undefined;
     /** `host:port` of the peer listener. `:port` and "" use this machine's IP address. Default `:8080`. */
     readonly address?: string | undefined;
     /**

@@ -90,6 +90,14 @@ spec:
             # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
               value: "hedgerow"
+            # Member lists show the pod's name.
+            - name: HEDGEROW_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            # While the database is down, a new pod stays unready and is not restarted. Images before 0.7.0 ignore this.
+            - name: HEDGEROW_WAIT_FOR_STORE
+              value: "true"
             - name: HEDGEROW_LOG_FORMAT
               value: json
             # Spilled records go to the only writable volume. The limit leaves free space there.

@@ -72,7 +72,8 @@ spec:
               app.kubernetes.io/name: hedgerow
               app.kubernetes.io/instance: hedgerow
       containers:
-        # Your service, which calls Hedgerow.start({ store: process.env.HEDGEROW_STORE, lockName: process.env.HEDGEROW_LOCK_NAME }).
+        # Your service, which opens its port, and then passes these variables and waitForStore: true to Hedgerow.start:
+        # docs/operate/deploy.md has the program.
         - name: service
           image: "my-service:1.0.0"
           env:
@@ -81,6 +82,11 @@ spec:
             # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
               value: "hedgerow"
+            # Member lists show the pod's name.
+            - name: HEDGEROW_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
           ports:
             - name: peer
               containerPort: 8080

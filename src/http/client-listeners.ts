@@ -103,6 +103,11 @@ export class ClientListeners implements AsyncDisposable {
     return new ClientListeners(config, context, opened);
   }
 
+  /** See `Startup.reportStoreWait`. */
+  reportStoreWait(): void {
+    for (const listener of this.all) listener.reportStoreWait();
+  }
+
   /** Passes the calls of clients to the node. */
   serve(node: HedgerowNode, parts: ClientParts, development: DevelopmentRoutes = {}): void {
     const { config } = this;

@@ -81,6 +81,11 @@ export class HttpListener {
     this.url = `${tls === undefined ? "http" : "https"}://${this.address}`;
   }
 
+  /** See `Startup.reportStoreWait`. */
+  reportStoreWait(): void {
+    this.#startup.reportStoreWait();
+  }
+
   serve(served: Served): void {
     this.#startup.start(served);
   }
@@ -126,7 +131,7 @@ export class HttpListener {
     const path = pathOfUrl(request.url);
     if (path === "/livez") return line(200, "ok");
     if (path === "/readyz" || path === "/servingz")
-      return line(503, "the node is starting: try again");
+      return line(503, this.#startup.notStartedError().message);
     const served = await this.#startup.wait();
     if (!(served instanceof HedgerowError)) return served.fetch(request, server);
     const { refuse } = await import("./error-responses.ts"); // a large module that is rarely needed before the start
@@ -143,10 +148,13 @@ async function lastOnConnection(reply: Response | Promise<Response>): Promise<Re
 
 /** Milliseconds that a call waits for a starting node. */
 const WAIT_MS = 1_000;
+/** Retry delay of a node that waits for its store. Any delay keeps `attach` waiting, and a short one slows no failover. */
+const STORE_WAIT_RETRY_MS = 50;
 
 /** The service behind a listener, available once the node has started. */
 export class Startup<Served> {
   #served: Served | null = null;
+  #waitsForStore = false;
   readonly #started = Promise.withResolvers<Served>();
   readonly #stopped = new AbortController();
 
@@ -162,6 +170,19 @@ export class Startup<Served> {
     this.#started.resolve(served);
   }
 
+  /** From now on refuses calls at once, since the start may take as long as an outage of the database. */
+  reportStoreWait(): void {
+    this.#waitsForStore = true;
+  }
+
+  /** Omits the store's own error, since no token or host name is checked before the start. */
+  notStartedError(): HedgerowError {
+    if (!this.#waitsForStore)
+      return new HedgerowError("unavailable", "the node is starting: try again");
+    const message = "the node is waiting for its database: see the node's log for the cause";
+    return new HedgerowError("unavailable", message, { retryDelayMs: STORE_WAIT_RETRY_MS });
+  }
+
   /** Fails all waiting calls with `stopped`. */
   stop(): void {
     this.#stopped.abort();
@@ -169,13 +190,14 @@ export class Startup<Served> {
 
   /** Waits a short time for the start. Returns `unavailable` or `stopped` if there is no service. */
   async wait(): Promise<Served | HedgerowError> {
+    if (this.#waitsForStore) return this.#served ?? this.notStartedError();
     const { clock } = this;
     using operation = new Operation(clock, "start", {}, WAIT_MS, this.#stopped.signal);
     try {
       return await operation.race(this.#started.promise);
     } catch (error) {
       if (!HedgerowError.is(error, "timeout")) return HedgerowError.from(error);
-      return new HedgerowError("unavailable", "the node is starting: try again");
+      return this.notStartedError();
     }
   }
 }

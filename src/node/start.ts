@@ -11,6 +11,7 @@ import { processLimits } from "../runtime/process-limits.ts";
 import type { CallOptions, Clock, Runtime } from "../runtime/runtime.ts";
 import { systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
+import { NO_STORE } from "../store/open.ts";
 import { resolveAll } from "./address.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
@@ -28,10 +29,13 @@ import { checkSpillDir, warnOfMemory } from "./spill-capacity.ts";
 import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
 import { findAddress, isSelectedPortTaken, openEndpoint } from "./transport.ts";
+import { waitForStore } from "./wait-for-store.ts";
 
 /** The listener of the option `http`. The caller of `startNode` opens it, since this folder may not import `http/`. */
 export interface ClientListener extends AsyncDisposable {
   readonly url: string;
+  /** Tells probes and clients that the node waits for its store, until `serve`. */
+  reportStoreWait(): void;
   serve(node: HedgerowNode, parts: ClientParts): void;
   /** Asks clients to close their connections, while the node still accepts their calls. */
   askClientsToClose(): Promise<void>;
@@ -57,7 +61,10 @@ export interface NodeParts {
 
 /** Options that only `hedgerow serve` sets. */
 export type ServeOptions = Pick<NodeConfig, "demoHandlers" | "stepRunner"> &
-  Pick<NodeDependencies, "createAttachServer">;
+  Pick<NodeDependencies, "createAttachServer"> & {
+    /** Called after each attempt to start that the store has failed, with `waitForStore`. */
+    readonly onStoreWait?: () => void;
+  };
 
 interface StartOptions extends CheckedOptions, ServeOptions {
   /** Whether to omit advice on settings that work: the library prints nothing at a healthy start. Default false. */
@@ -94,7 +101,12 @@ export async function startNode<N extends HedgerowNode>(
   using program = new ProgramHandlers(checked);
   const { handlers } = program;
   const context = { runtime, processNode, starting, isolation, stopNode, handlers };
-  const start = () => startParts(checked, context);
+  const onStoreWait = checked.onStoreWait ?? (() => http?.reportStoreWait());
+  const wait = { runtime, logger: checked.logger, starting, onStoreWait };
+  let attempts = 0;
+  const attempt = () => startParts(checked, { ...context, isRetry: attempts++ > 0 });
+  const start = () =>
+    checked.waitForStore && checked.store !== NO_STORE ? waitForStore(attempt, wait) : attempt();
   const parts = await start().catch((error: unknown) => {
     if (!isSelectedPortTaken(checked, error)) throw error;
     starting.check();
@@ -115,12 +127,13 @@ interface StartContext {
   /** Called after a fatal error. */
   readonly stopNode: () => Promise<void>;
   readonly handlers: ProgramHandlers["handlers"];
+  readonly isRetry: boolean;
 }
 
 /** Finds the node's address, and starts the parts that need the address. Closes the parts after an error. */
 async function startParts(
   checked: StartOptions,
-  { runtime, processNode, starting, isolation, stopNode, handlers }: StartContext,
+  { runtime, processNode, starting, isolation, stopNode, handlers, isRetry }: StartContext,
 ): Promise<Omit<NodeParts, "http">> {
   const { logger, limits } = checked;
   const { signal } = starting;
@@ -130,7 +143,7 @@ async function startParts(
   const { address } = peerAddress;
   const incarnation = Math.floor(runtime.clock.wallMicros() / 1e3);
   await checkSpillDir(checked.spillDir);
-  if (!checked.isQuiet) await warnOfMemory(checked.spill, logger);
+  if (!checked.isQuiet && !isRetry) await warnOfMemory(checked.spill, logger);
   const known = { ...checked, address, incarnation, runtime, signal };
   const tracer = await openTracer({ ...known, instance: address }, opening);
   const counts = new NodeCounts(runtime.clock, tracer);

@@ -125,6 +125,9 @@ function nodeContainer(config: ManifestConfig, names: Names): string {
                   fieldPath: status.podIP
 ${NAMESPACE_VARIABLE}
 ${clusterVariables(config, names)}
+            # While the database is down, a new pod stays unready and is not restarted. Images before 0.7.0 ignore this.
+            - name: HEDGEROW_WAIT_FOR_STORE
+              value: "true"
             - name: HEDGEROW_LOG_FORMAT
               value: json
             # Spilled records go to the only writable volume. The limit leaves free space there.
@@ -154,7 +157,8 @@ ${nodeMounts(config)}`;
 
 /** A service that is a node itself, through the library. */
 function libraryContainer(config: ManifestConfig, names: Names): string {
-  return `        # Your service, which calls Hedgerow.start({ store: process.env.HEDGEROW_STORE, lockName: process.env.HEDGEROW_LOCK_NAME }).
+  return `        # Your service, which opens its port, and then passes these variables and waitForStore: true to Hedgerow.start:
+        # docs/operate/deploy.md has the program.
         - name: service
           image: ${JSON.stringify(config.serviceImage)}
           env:
@@ -175,7 +179,8 @@ ${nodeMounts(config)}`;
 
 /** The same with the option `http`, whose listener answers the probes. */
 function libraryWithHttpContainer(config: ManifestConfig, names: Names): string {
-  return `        # Your service, which passes these variables to Hedgerow.start: docs/operate/deploy.md has the program.
+  return `        # Your service, which passes these variables and waitForStore: true to Hedgerow.start:
+        # docs/operate/deploy.md has the program.
         - name: service
           image: ${JSON.stringify(config.serviceImage)}
           env:
@@ -260,7 +265,12 @@ function clusterVariables(config: ManifestConfig, names: Names): string {
               ${storeValue(config, names)}
 ${config.rootPem === null ? "" : ROOT_CERT_VARIABLES}            # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
-              value: ${JSON.stringify(config.name)}`;
+              value: ${JSON.stringify(config.name)}
+            # Member lists show the pod's name.
+            - name: HEDGEROW_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name`;
 }
 
 const ROOT_CERT_VARIABLES = `            # Defaults for sslmode and sslrootcert. The URL has priority.

@@ -99,6 +99,11 @@ export class GrpcListener {
     return new GrpcListener(joinAddress(host, boundPort), server, clock);
   }
 
+  /** See `Startup.reportStoreWait`. */
+  reportStoreWait(): void {
+    this.#startup.reportStoreWait();
+  }
+
   serve(served: GrpcServed): void {
     this.#startup.start(served);
   }

@@ -25,6 +25,11 @@ export const SETTINGS = {
       fallback: "sqlite:./hedgerow.db",
       help: "shared database: sqlite:PATH, postgres://HOST/DB or spanner:projects/P/instances/I/databases/D; none: no features that need a leader, and --tls must be files or none",
     },
+    waitForStore: {
+      ...kinds.SWITCH,
+      option: "waitForStore",
+      help: "if the database is down or refuses the node at its start, the node logs why and retries, live but not ready; otherwise it exits",
+    },
     lockTable: {
       ...kinds.tableName,
       option: "lockTable",

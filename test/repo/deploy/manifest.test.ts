@@ -44,7 +44,11 @@ async function manifest(...flags: string[]): Promise<Resources> {
 function podOf({ Deployment }: Resources) {
   const pod = Deployment.spec.template.spec;
   const [container] = pod.containers;
-  const fields = { "status.podIP": "10.8.0.5", "metadata.namespace": "ours" };
+  const fields = {
+    "status.podIP": "10.8.0.5",
+    "metadata.namespace": "ours",
+    "metadata.name": "pod-1",
+  };
   return { pod, container, ...startOf(container, fields) };
 }
 
@@ -130,7 +134,11 @@ test("--mode library runs the service alone, with the peer port closed to others
   const { pod, container, env } = podOf(resources);
   expect(pod.containers).toHaveLength(1);
   expect(container.image).toBe("registry.example/orders:2");
-  expect(env).toEqual({ HEDGEROW_STORE: STORE, HEDGEROW_LOCK_NAME: "hedgerow" });
+  expect(env).toEqual({
+    HEDGEROW_STORE: STORE,
+    HEDGEROW_LOCK_NAME: "hedgerow",
+    HEDGEROW_NAME: "pod-1",
+  });
   const { labels } = resources.Deployment.spec.template.metadata;
   const rules: unknown = resources.NetworkPolicy.spec.ingress;
   expect(rules).toEqual([
@@ -146,6 +154,15 @@ test.each(["attach", "sidecar", "library --http"])(
     const { Deployment } = await manifest("--mode", ...mode.split(" "), ...SERVICE);
     const { readinessProbe } = nodeOf(Deployment.spec.template.spec);
     expect(readinessProbe.httpGet).toEqual({ path: "/servingz", port: "http" });
+  },
+);
+
+test.each(["binary", "attach", "sidecar"])(
+  "with --mode %s, the node has its pod's name, and waits for the store by a variable, which older images ignore",
+  async (mode) => {
+    const { Deployment } = await manifest("--mode", mode, ...(mode === "binary" ? [] : SERVICE));
+    const { env } = startOf(nodeOf(Deployment.spec.template.spec), { "metadata.name": "pod-1" });
+    expect(env).toMatchObject({ HEDGEROW_NAME: "pod-1", HEDGEROW_WAIT_FOR_STORE: "true" });
   },
 );
 

@@ -117,7 +117,7 @@ test.skipIf(!hasTools)(
     await writeCertificate(join(namespace.folder, "other.pem"));
     const start = `cp other.pem deploy/ours/global-bundle.pem\n${APPLY}\n${CHECK}`;
     await expect(deployWithTls(namespace, start, KUSTOMIZATION + ROOT_CERT)).rejects.toThrow(
-      /the pod ended: .*certificate/s,
+      /the database refuses the pod: .*certificate/s,
     );
   },
   TIMEOUT_MS,
@@ -211,3 +211,18 @@ testProgram(PAGE, "service with probes", "answers the probes of its manifest", a
   await expectProbesPass(Deployment.spec.template.spec.containers[0], { 3000: port });
   expect(await ask(port, "/metrics")).toContain("\nhedgerow_is_leader 1\n");
 });
+
+testProgram(
+  PAGE,
+  "service with probes",
+  "is live and unready while the database is down",
+  async (page) => {
+    const port = freePort();
+    await page.start({
+      port,
+      env: { HEDGEROW_STORE: `postgres://postgres@127.0.0.1:${freePort()}/down` },
+    });
+    await until("the pod is live", async () => (await ask(port, "/livez")) === "200 ok");
+    expect(await ask(port, "/readyz")).toBe("503 starting");
+  },
+);

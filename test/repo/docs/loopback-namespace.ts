@@ -218,6 +218,8 @@ export class LoopbackNamespace {
       "the pod is ready",
       () => {
         if (process.child.exitCode !== null) throw new Error(`the pod ended: ${process.stderr}`);
+        if (/waiting for the database.*store_failed.*\n/.test(process.stderr))
+          throw new Error(`the database refuses the pod: ${process.stderr}`);
         return fetch(`http://${http}${readinessProbe.httpGet.path}`).then(
           ({ ok }) => ok,
           () => false,

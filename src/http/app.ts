@@ -96,6 +96,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     wires: CLIENT_WIRES,
     contextOf: (request: Request, server: IdleControl) =>
       withClientAddress(server.requestIP?.(request)?.address),
+    meterOf: api.meterOf,
     reservationOf: reservationsByAddress(api.unsent),
     endOf: ({ headers, url }: Request) =>
       ends.signalFor(
@@ -185,8 +186,11 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
       c.text(`${path} takes no ${c.req.method}: use GET\n`, 405, { allow: "GET, HEAD" }),
     );
   }
-  const bodyOf = (request: Request) =>
-    readText(request, clock, textBytesFor(maxMessageBytes), shutdown);
+  const bodyOf = (request: Request): Promise<string> => {
+    const meter = api.meterOf?.(pathOfUrl(request.url));
+    const maxBytes = textBytesFor(maxMessageBytes);
+    return readText(request, clock, maxBytes, shutdown, meter).finally(() => meter?.release());
+  };
   app.route("/", demoRoutes(node, options.hostname, logger, clock, bodyOf));
   app.all(`/${api.service.typeName}/*`, async (c) => {
     const request = c.req.raw;

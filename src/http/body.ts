@@ -1,5 +1,5 @@
 import { HedgerowError } from "../errors.ts";
-import { readBody } from "../rpc/read-body.ts";
+import { type BodyMeter, readBody } from "../rpc/read-body.ts";
 import { DEFAULT_TIMEOUT_MS } from "../rpc/limits.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -7,7 +7,7 @@ import type { Clock } from "../runtime/runtime.ts";
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Reads the body. Throws `too_large`, `timeout` if the body does not arrive within the default timeout of a call, and
+ * Reads the body. Throws `too_large`, `overloaded`, `timeout` if the body does not arrive within the default timeout of a call, and
  * `stopped` if the listener stops first.
  */
 export async function readBytes(
@@ -15,6 +15,7 @@ export async function readBytes(
   clock: Clock,
   maxBytes: number,
   shutdown?: AbortSignal,
+  meter?: BodyMeter,
 ): Promise<Uint8Array> {
   using operation = new Operation(
     clock,
@@ -23,7 +24,7 @@ export async function readBytes(
     DEFAULT_TIMEOUT_MS,
     shutdown,
   );
-  return await operation.race(readBody(request, "request", maxBytes)).catch((cause) => {
+  return await operation.race(readBody(request, "request", maxBytes, meter)).catch((cause) => {
     if (cause instanceof HedgerowError) throw cause;
     throw new HedgerowError("canceled", "the caller left", { cause }); // the server has not failed
   });

@@ -8,7 +8,7 @@ import { MAX_API_BYTES } from "./limits.ts";
 
 const { get, list, send, sendToOwner } = HedgerowService.method;
 /** Idle timeout, in seconds, of a connection that is being closed. */
-const QUIET_SECONDS = 1;
+export const QUIET_SECONDS = 1;
 /** Maximum bytes of an entry with its id, timestamp and leader. */
 const MAX_ENTRY_BYTES = MAX_KEY_BYTES + MAX_VALUE_BYTES + 1024;
 

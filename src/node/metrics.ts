@@ -1,5 +1,6 @@
 import { version } from "../../package.json";
 import type { PeerStateName } from "../api/members.ts";
+import type { ClientMemory } from "../concurrency/client-memory.ts";
 import type { LeaderHint } from "../errors.ts";
 import type { Election } from "../leader/election.ts";
 import type { Lease } from "../lease/lease.ts";
@@ -47,6 +48,7 @@ export interface MeasuredNode {
   readonly observers: Observers;
   readonly spill: Spill;
   readonly topics: Topics;
+  readonly clientMemory: ClientMemory;
   readonly feeds: FeedCounts;
   readonly label: string;
 }
@@ -74,7 +76,18 @@ export function memberSideMetrics(measured: MeasuredNode): Family[] {
       gauge hedgerow_feed_items ${feeds.items} Watches, mirrors and subscriptions in these feeds.
       counter hedgerow_feed_refusals_total ${feeds.refusals}
         Items that this node refused, since their client or the node had too many.`,
+    ...clientMemoryMetrics(measured.clientMemory),
   ];
+}
+
+function clientMemoryMetrics({ used, limit, refusals }: ClientMemory): Family[] {
+  return metrics`
+    gauge hedgerow_client_memory_used_bytes ${by("use", used)}
+      Estimated bytes that this node holds for clients. Streams and requests count only under a memory limit.
+    gauge hedgerow_client_memory_limit_bytes ${limit === Infinity ? 0 : limit}
+      The budget for these bytes; 0 without a container's memory limit.
+    counter hedgerow_client_memory_refusals_total ${refusals}
+      Calls, streams and watches that this node refused or ended, since that budget was used up.`;
 }
 
 function topicMetrics({ stats, unreachableMembers }: Topics): Family[] {

@@ -1,33 +1,60 @@
 import { HedgerowError } from "../errors.ts";
 
-/** Reads a whole body. Throws `too_large` as soon as the size is known. */
+/** Counts the memory of one request. */
+export interface BodyMeter {
+  /** Counts the request with the length that is known so far. Throws `overloaded`, and then counts nothing. */
+  countBody(length: number): void;
+  /** Called at the end of the call. Idempotent. */
+  release(): void;
+}
+
+/** Reads a whole body. Throws `too_large` as soon as the size is known, and the meter's refusal after the body. */
 export function readBody(
   message: Request | Response,
   what: "request" | "reply",
   maxBytes: number,
+  meter?: BodyMeter,
 ): Promise<Uint8Array> {
   const declared = message.headers.get("content-length");
-  if (declared === null) return readUndeclared(message, what, maxBytes);
-  if (Number(declared) <= maxBytes) return message.bytes();
-  return refuse(message, what, maxBytes);
+  if (!(Number(declared) <= maxBytes)) return refuse(message, what, maxBytes);
+  const refusal = refusalOf(meter, Number(declared));
+  if (declared !== null && refusal === null) return message.bytes();
+  return readChunks(message, what, maxBytes, meter, refusal);
 }
 
-/** Reads a body of unknown length, and counts its bytes. */
-async function readUndeclared(
+/**
+ * Reads a body, and counts its bytes. After a refusal it drops the chunks, but reads on: a client that is still sending would see
+ * a reset, and could not know that nothing was done.
+ */
+async function readChunks(
   message: Request | Response,
   what: string,
   maxBytes: number,
+  meter: BodyMeter | undefined,
+  earlierRefusal: HedgerowError | null,
 ): Promise<Uint8Array> {
-  if (message.body === null) return new Uint8Array();
   const chunks: Uint8Array[] = [];
+  let refusal = earlierRefusal;
   let bytes = 0;
   // Leaving the loop early cancels the body.
-  for await (const chunk of message.body) {
+  for await (const chunk of message.body ?? []) {
     bytes += chunk.length;
     if (bytes > maxBytes) throw tooLargeError(what, maxBytes);
-    chunks.push(chunk);
+    refusal ??= refusalOf(meter, bytes);
+    if (refusal === null) chunks.push(chunk);
+    else chunks.length = 0;
   }
+  if (refusal !== null) throw refusal;
   return Buffer.concat(chunks);
+}
+
+function refusalOf(meter: BodyMeter | undefined, length: number): HedgerowError | null {
+  try {
+    meter?.countBody(length);
+    return null;
+  } catch (error) {
+    return HedgerowError.from(error);
+  }
 }
 
 async function refuse(message: Request | Response, what: string, maxBytes: number): Promise<never> {

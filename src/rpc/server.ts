@@ -3,7 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { pathOfUrl } from "./base-route.ts";
-import { readBody } from "./read-body.ts";
+import { type BodyMeter, readBody } from "./read-body.ts";
 import { decodeJson, encodeJson } from "./codec.ts";
 import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
 import { errorResponse, handlerError } from "./errors.ts";
@@ -45,6 +45,8 @@ export interface UnaryOptions {
   readonly traffic?: Traffic | undefined;
   /** Fails incomplete and later requests with `stopped`. Default: never. */
   readonly shutdown?: AbortSignal | undefined;
+  /** Limits the memory of requests. Default: no limit. */
+  readonly meterOf?: ((path: string) => BodyMeter | undefined) | undefined;
   /** Limits the replies that wait to be sent. Default: no limit. */
   readonly reservationOf?:
     ((request: Request, server: IdleControl) => ReplyReservation) | undefined;
@@ -142,6 +144,7 @@ class UnaryService {
   ): Promise<Response> {
     let body: Uint8Array | null = null;
     const reservation = this.options.reservationOf?.(request, server);
+    const meter = this.options.meterOf?.(route.path);
     try {
       if (route.traffic !== undefined) route.traffic.started++;
       if (this.options.shutdown?.aborted) throw stoppedError();
@@ -156,7 +159,7 @@ class UnaryService {
         reservation,
         server,
       );
-      body = await call.within(() => readBody(request, "request", this.#maxBytes));
+      body = await call.within(() => readBody(request, "request", this.#maxBytes, meter));
       call.isWhole = true;
       if (route.traffic !== undefined) route.traffic.requestBytes += body.length;
       const reply = await route.serve({ body, format, call });
@@ -167,6 +170,8 @@ class UnaryService {
     } catch (error) {
       reservation?.release();
       return this.#refuse(route, body === null ? withoutBody(error) : error);
+    } finally {
+      meter?.release();
     }
   }
 

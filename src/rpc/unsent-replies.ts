@@ -1,5 +1,6 @@
 import { createContextKey, type HandlerContext } from "@connectrpc/connect";
 import { HedgerowError } from "../errors.ts";
+import type { ClientMemory } from "../concurrency/client-memory.ts";
 import { WaitingList } from "../concurrency/waiting-list.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
@@ -88,6 +89,8 @@ export class UnsentReplies {
   constructor(
     private readonly clock: Clock,
     private readonly limits: UnsentLimits = DEFAULT_UNSENT_LIMITS,
+    /** Also counts the replies, and may allow fewer bytes than `limits`. */
+    private readonly memory?: ClientMemory,
   ) {}
 
   /** The listener chooses the keys. `bytesSent` counts what the connection has sent. Default: `readBytes`. */
@@ -118,7 +121,10 @@ export class UnsentReplies {
       await waiters.wait(operation, { reply, bytes });
     } catch (error) {
       this.release(reply); // the call may have been admitted in the same moment
-      throw HedgerowError.is(error, "timeout") ? unreadRepliesError() : error;
+      if (!HedgerowError.is(error, "timeout")) throw error;
+      throw this.memory?.hasCapacity("responses") === false
+        ? this.memory.refusalError()
+        : unreadRepliesError();
     }
   }
 
@@ -163,8 +169,11 @@ export class UnsentReplies {
   /** Throws `outcome_unknown` if the reply of a finished call must be dropped. */
   #checkDone({ unsent }: ClientConnection, bytes: number): void {
     const connectionBytes = FINISHED_FACTOR * this.limits.connectionBytes;
-    const totalBytes = FINISHED_FACTOR * this.limits.totalBytes;
-    if (this.#unsent + bytes <= totalBytes && (unsent === 0 || unsent + bytes <= connectionBytes)) {
+    const totalBytes = Math.min(
+      FINISHED_FACTOR * this.limits.totalBytes,
+      this.memory?.limit ?? Infinity,
+    );
+    if (isWithin(totalBytes, this.#unsent, bytes) && isWithin(connectionBytes, unsent, bytes)) {
       return;
     }
     const message = `the call succeeded, but its reply of ${bytes} bytes was dropped: read the waiting replies`;
@@ -173,6 +182,7 @@ export class UnsentReplies {
 
   #fits(connection: ClientConnection, bytes: number): boolean {
     const used = this.#unsent + this.#reserved;
+    if (used > 0 && this.memory?.hasCapacity("responses") === false) return false;
     return this.#fitsConnection(connection, bytes) && isWithin(this.limits.totalBytes, used, bytes);
   }
 
@@ -187,6 +197,9 @@ export class UnsentReplies {
     }
     this.#reserved += reserved;
     this.#unsent += unsent;
+    const bytes = reserved + unsent;
+    if (bytes > 0) this.memory?.take("responses", bytes);
+    else this.memory?.release("responses", -bytes);
   }
 
   /** Admits one call per connection in turn, so a connection with many calls does not block others. */
@@ -223,6 +236,7 @@ export class UnsentReplies {
 
   /** Whether a call waits for memory that other clients' unread replies hold. */
   #isWaitedFor(): boolean {
+    if (this.memory?.wasShortWithin(CHECK_INTERVAL_MS) === true) return true;
     for (const connection of this.#waiting) {
       const { first } = connection.waiters;
       if (first !== undefined && this.#fitsConnection(connection, first.bytes)) return true;

@@ -37,6 +37,12 @@ export function processLimits(read: ReadSystemFile = readSystemFile): ProcessLim
   };
 }
 
+/** The memory limit of this process's container in bytes; Infinity if it may use all of the machine's memory. */
+export function containerMemoryBytes(): number {
+  const limit = process.constrainedMemory();
+  return limit > 0 && limit < totalmem() ? limit : Infinity;
+}
+
 function numberIn(text: string, pattern: RegExp): number {
   return Number(pattern.exec(text)?.[1] ?? 0);
 }

@@ -51,10 +51,13 @@ import { alarmRoutes } from "./alarms.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
+import type { CallContext } from "../connect/call-context.ts";
 import { Dismissal } from "../dismissal.ts";
 import { FeedCalls } from "../feed/feed-calls.ts";
 import { checkReadiness } from "../health.ts";
 import { apiBytesFor } from "../limits.ts";
+import { type CallMeters, callMeters } from "../memory/call-meters.ts";
+import { withWaitMemory } from "../memory/wait-memory.ts";
 import { getSmallVersion, getVersions, listEntries, listKeys } from "./log-reads.ts";
 import { loadOf, writeRoutes } from "./log-writes.ts";
 import { operatorRoutes } from "./operator.ts";
@@ -82,6 +85,8 @@ export interface ClientApi {
   readonly calls: CallGates;
   /** Limits the replies that wait to be sent. */
   readonly unsent: UnsentReplies;
+  /** Limits the memory of calls and streams. Absent: no limit. */
+  readonly meterOf?: CallMeters | undefined;
   /** Sends clients away while a stopping node still serves its attached processes. */
   readonly dismissal: Dismissal;
   /** Registers the streams, and the unary methods for gRPC and gRPC-Web. */
@@ -111,7 +116,7 @@ export function createClientApi(
   parts: ClientParts,
   settings?: ReportedSettings,
 ): ClientApi {
-  const { holds } = parts;
+  const { holds, clientMemory: memory } = parts;
   const calls = callGates(limits.maxCalls);
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
@@ -171,7 +176,7 @@ export function createClientApi(
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),
   ].map(gate);
-  const routes = gated.map(withReservation);
+  const routes = gated.map((route) => withWaitMemory(withReservation(route), memory));
   const batched = [
     ...gated,
     gate({
@@ -204,7 +209,8 @@ export function createClientApi(
     batches,
     timeoutMs: defaultTimeoutMs,
     calls,
-    unsent: new UnsentReplies(clock),
+    unsent: new UnsentReplies(clock, undefined, memory),
+    meterOf: callMeters(memory, clock),
     dismissal: new Dismissal((id) => parts.attachServer?.isAttached(id) === true),
     register(router) {
       for (const { method, handle } of routes) {
@@ -232,6 +238,7 @@ export function createClientApi(
       for (const [name, handle] of Object.entries(streams)) {
         const limited = (request: never, context: HandlerContext) => {
           gates[name as keyof typeof streams].enter(clientOf(context, limits), context);
+          (context as CallContext).meter?.openStream();
           return handle(request, context);
         };
         const method: DescMethod = methods[name as keyof typeof streams];

@@ -23,6 +23,7 @@ import { DirectResponse } from "../connect/direct-response.ts";
 import { endOf } from "../connect/handlers.ts";
 import { checkEncoding, timeoutOf } from "../connect/open-call.ts";
 import { refuse } from "../error-responses.ts";
+import type { CallMeters } from "../memory/call-meters.ts";
 import { CallBatch, type BatchKind, type CallInBatch, type ResultInBatch } from "./call-batch.ts";
 import { readCalls, RESULTS_WRITER } from "./batch-wires.ts";
 
@@ -32,6 +33,7 @@ export interface ConnectBatchOptions {
   /** Fails incomplete and later requests with `stopped`. */
   readonly shutdown: AbortSignal;
   readonly reservationOf: (request: Request, server: IdleControl) => ReplyReservation;
+  readonly meterOf?: CallMeters | undefined;
 }
 
 const CONTENT_TYPE = "application/connect+proto";
@@ -66,23 +68,31 @@ async function serve(
   kind: BatchKind,
   request: Request,
   server: IdleControl,
-  { maxBytes, shutdown, reservationOf }: ConnectBatchOptions,
+  { maxBytes, shutdown, reservationOf, meterOf }: ConnectBatchOptions,
 ): Promise<Response> {
   const { headers, signal } = request;
   const reply = reservationOf(request, server);
+  const meter = meterOf?.(pathOf(method));
   let batch: CallBatch;
   try {
     if (shutdown.aborted) throw stoppedError();
     checkEncoding({ protocol: "connect", headers });
     const timeoutMs = timeoutOf({ protocol: "connect", headers });
-    const body = await readBytes(request, kind.clock, HEADER_BYTES + maxBytes, shutdown);
+    const body = await readBytes(request, kind.clock, HEADER_BYTES + maxBytes, shutdown, meter);
     if (signal.aborted) throw new HedgerowError("canceled", "the caller left");
     batch = new CallBatch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
   } catch (error) {
+    meter?.release();
     return refuse(request, handlerError(error, method.name, kind.logger));
   }
   if (batch.timeoutMs > LONG_CALL_MS) server.timeout(request, 0); // Bun would end the quiet request
-  return respond(batch, reply, signal, (thrown) => handlerError(thrown, method.name, kind.logger));
+  const release = (): void => {
+    reply.release();
+    meter?.release();
+  };
+  return respond(batch, release, signal, (thrown) =>
+    handlerError(thrown, method.name, kind.logger),
+  );
 }
 
 /** Converts a failure of the whole batch into the error for the client. */
@@ -97,18 +107,18 @@ interface Chunk {
 /** Responds in one piece if the first results are all, and are small. Else streams them. `left` aborts when the client leaves. */
 async function respond(
   batch: CallBatch,
-  reply: ReplyReservation,
+  release: () => void,
   left: AbortSignal,
   errorOf: ErrorOf,
 ): Promise<Response> {
   const onLeft = () => {
     batch.cancel();
-    reply.release();
+    release();
   };
   left.addEventListener("abort", onLeft);
   const first = await nextChunk(batch, errorOf);
   if (first.isLast && first.bytes.length < SMALL_BYTES) {
-    reply.release();
+    release();
     return new Response(first.bytes as Uint8Array<ArrayBuffer>, WHOLE);
   }
   const direct = new DirectResponse(onLeft);
@@ -119,7 +129,7 @@ async function respond(
       chunk = await nextChunk(batch, errorOf);
       await direct.write(chunk.bytes);
     }
-    reply.release();
+    release();
     direct.close();
   });
   return new Response(direct.body, STREAMED);

@@ -3,6 +3,7 @@ import { type ContextValues, createContextValues, type HandlerContext } from "@c
 import { HedgerowError } from "../../errors.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { toConnectError } from "../../rpc/errors.ts";
+import type { CallMeter } from "../memory/call-meters.ts";
 
 interface StreamContextOptions {
   readonly method: DescMethod;
@@ -18,6 +19,8 @@ interface StreamContextOptions {
   /** undefined: no timeout. */
   readonly timeoutMs?: number | undefined;
   readonly values?: ContextValues | undefined;
+  /** Released at the end of the call. */
+  readonly meter?: CallMeter | undefined;
 }
 
 /**
@@ -60,6 +63,10 @@ export class CallContext implements HandlerContext, EventListenerObject {
     else this.abort(timeoutError(timeoutMs));
   }
 
+  get meter(): CallMeter | undefined {
+    return this.options.meter;
+  }
+
   get responseHeader(): Headers {
     this.#responseHeader ??= new Headers();
     return this.#responseHeader;
@@ -96,6 +103,7 @@ export class CallContext implements HandlerContext, EventListenerObject {
   /** Aborts the signal, and reports the end of the call. */
   end(reason?: unknown): void {
     this.abort(reason);
+    this.meter?.release();
     this.onEnd?.();
     this.onEnd = null;
   }

@@ -13,6 +13,7 @@ import { trailerFlag, trailerSerialize } from "@connectrpc/connect/protocol-grpc
 import type { HedgerowError } from "../../errors.ts";
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import { isBatchMethod } from "../batch/batch-methods.ts";
+import { QUIET_SECONDS } from "../reply-reservations.ts";
 import { chunksOf } from "./chunks.ts";
 import { type ClientCallOptions, type MediaType, mediaTypeOf, openCall } from "./open-call.ts";
 import { DirectResponse } from "./direct-response.ts";
@@ -108,6 +109,7 @@ async function serve(
       values: contextOf?.(request, server) ?? createContextValues(),
       reservation,
       onRequestReceived: () => server.timeout(request, 0), // a quiet stream stays open
+      cut: () => server.timeout(request, QUIET_SECONDS),
     },
     options,
   );

@@ -3,11 +3,12 @@ import { HedgerowError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Chunks } from "./chunks.ts";
-import { handlerError } from "../../rpc/errors.ts";
+import { handlerError, toConnectError } from "../../rpc/errors.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import type { MessageWires } from "../../rpc/message-wire.ts";
 import { REPLY_RESERVATION, type ReplyReservation } from "../../rpc/unsent-replies.ts";
-import type { Format } from "../../rpc/server.ts";
+import { type Format, pathOf } from "../../rpc/server.ts";
+import type { CallMeters } from "../memory/call-meters.ts";
 import { StreamCodec } from "./stream-codec.ts";
 import { CallContext } from "./call-context.ts";
 import { StreamRequests } from "./stream-requests.ts";
@@ -41,6 +42,8 @@ export interface ClientCallOptions {
   readonly maxBytes: number;
   /** Faster codecs for some messages. Default: none. */
   readonly wires?: MessageWires | undefined;
+  /** Limits the memory of calls. Default: no limit. */
+  readonly meterOf?: CallMeters | undefined;
 }
 
 interface ClientRequest extends MediaType {
@@ -56,6 +59,8 @@ interface ClientRequest extends MediaType {
   readonly reservation?: ReplyReservation | undefined;
   /** Called when the single request has arrived, or at once for a stream of requests. */
   readonly onRequestReceived?: () => void;
+  /** Drops the bytes that a stalled client has not read, if necessary with their connection. */
+  readonly cut: () => void;
 }
 
 /**
@@ -74,7 +79,9 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
   } catch (error) {
     chunks.fail(error); // the handler gets the error instead of its request
   }
+  const meter = options.meterOf?.(pathOf(method));
   const context = new CallContext({
+    meter,
     method,
     protocolName: protocol,
     url,
@@ -92,9 +99,15 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
   // The handler of a stream counts its replies itself.
   const counted = spec.kind === "unary" ? reservation : undefined;
   const codec = new StreamCodec(method, format, { maxBytes, wires, reservation: counted });
-  const requests = new StreamRequests<never>(chunks, maxBytes, (data) => codec.read(data), budget);
+  const requests = new StreamRequests<never>(
+    chunks,
+    maxBytes,
+    (data) => codec.read(data),
+    budget,
+    meter,
+  );
   const publicError = (error: unknown) => handlerError(error, method.name, logger);
-  const { onRequestReceived } = request;
+  const { onRequestReceived, cut } = request;
   const run = new CallRunner({
     spec,
     requests,
@@ -116,7 +129,15 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
       send: (bytes: Uint8Array) => Promise<unknown> | undefined,
     ): Promise<HedgerowError | undefined> {
       const add = (reply: never) => codec.add(reply);
-      const error = await run.into({ opened, add, flush: () => codec.sendTo(send) });
+      const sendCounted: typeof send = (bytes) => {
+        const sent = send(bytes);
+        if (sent === undefined || reservation !== undefined) return sent;
+        const abort = (error: HedgerowError): void => context.abort(toConnectError(error));
+        meter?.countBlockedWrite(method, sent, bytes.length, { abort, cut });
+        return sent;
+      };
+      const write = meter === undefined ? send : sendCounted;
+      const error = await run.into({ opened, add, flush: () => codec.sendTo(write) });
       await opened;
       void codec.sendTo(send); // the end of the response follows, which sends it
       return error;

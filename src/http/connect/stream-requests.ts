@@ -3,6 +3,7 @@ import { trailerFlag } from "@connectrpc/connect/protocol-grpc-web";
 import { HedgerowError } from "../../errors.ts";
 import type { Chunks } from "./chunks.ts";
 import { COMPRESSED_FLAG, END_OF_STREAM_FLAG, EnvelopeReader } from "../../rpc/envelopes.ts";
+import type { BodyMeter } from "../../rpc/read-body.ts";
 import type { EventLoopBudget } from "../../concurrency/event-loop-budget.ts";
 
 /** Decodes the messages in a request's body. */
@@ -17,6 +18,7 @@ export class StreamRequests<T> implements AsyncIterableIterator<T, undefined, un
     maxBytes: number,
     private readonly read: (data: Uint8Array) => T,
     private readonly budget: EventLoopBudget,
+    private readonly meter?: BodyMeter,
   ) {
     this.#reader = new EnvelopeReader(maxBytes);
   }
@@ -54,6 +56,7 @@ export class StreamRequests<T> implements AsyncIterableIterator<T, undefined, un
 
   async #more(): Promise<IteratorResult<T, undefined>> {
     try {
+      this.meter?.countBody(this.#reader.unread);
       while (!this.#isOver) {
         const { done, value: chunk } = await this.chunks.next();
         if (this.#isOver) break; // the reader has left
@@ -63,6 +66,7 @@ export class StreamRequests<T> implements AsyncIterableIterator<T, undefined, un
           break;
         }
         this.#reader.push(chunk);
+        this.meter?.countBody(this.#reader.unread);
         const value = this.#take();
         if (value === null) continue;
         await this.budget.waitIfSpent();

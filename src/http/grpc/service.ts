@@ -28,7 +28,7 @@ export type GrpcServiceOptions = Pick<
 export function createGrpcService(options: GrpcServiceOptions): GrpcServed {
   const { node, api, tokens = null, logger, clock } = options;
   const maxBytes = apiBytesFor(options.maxMessageBytes ?? MAX_MESSAGE_BYTES);
-  const callOptions = { clock, logger, maxBytes, wires: CLIENT_WIRES };
+  const callOptions = { clock, logger, maxBytes, wires: CLIENT_WIRES, meterOf: api.meterOf };
   const ends = new StreamTerminator(tokens, api.dismissal);
   const methods = registeredMethods((router) => {
     api.register(router);
@@ -123,6 +123,7 @@ async function serveCall(
       shutdown,
       values: withClientAddress(stream.session?.socket.remoteAddress),
       reservation,
+      cut: () => stream.destroy(),
     },
     options,
   );

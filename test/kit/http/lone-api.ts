@@ -1,6 +1,7 @@
 import type { ClientLimits } from "../../../src/http/access/client-address.ts";
 import { type ClientApi, createClientApi } from "../../../src/http/api/client-api.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
+import { ClientMemory } from "../../../src/concurrency/client-memory.ts";
 import { BatchSizes } from "../../../src/node/batch-sizes.ts";
 import { FeedDirectory } from "../../../src/node/feed-directory.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
@@ -23,6 +24,7 @@ export function loneParts(clock: Clock): ClientParts {
     alarms: null,
     attachServer: null,
     batchSizes: new BatchSizes(),
+    clientMemory: new ClientMemory(clock, silentLogger),
     feeds: new FeedDirectory({
       self: "lone:1",
       peers: {} as Peers,

@@ -26,6 +26,7 @@ function call(
     caller: never,
     shutdown: never,
     values: createContextValues(),
+    cut: () => {},
   };
   return openCall(request, { clock: new ManualClock(), logger: silentLogger, maxBytes: 1_000 });
 }

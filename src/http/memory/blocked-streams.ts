@@ -1,0 +1,74 @@
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import type { HedgerowError } from "../../errors.ts";
+import { CHECK_INTERVAL_MS } from "../../rpc/unsent-replies.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+
+/** Checks for which a write may stay blocked, and again between the end of its stream and that of its connection. */
+export const STALLED_CHECKS = 5;
+/** Bytes that a connection buffers for a stream before it blocks a write. */
+const BUFFERED_BYTES = 64 * 1024;
+/** A blocked response is in the connection's buffer, and its handler still has the original. */
+const COPIES = 2;
+
+/** A stream that its client can continue elsewhere. */
+export interface ResumableStream {
+  /** Ends the handler. The client gets the error after the buffered bytes. */
+  abort(error: HedgerowError): void;
+  /** Drops the buffered bytes, if necessary with their connection. */
+  cut(): void;
+}
+
+interface BlockedWrite {
+  readonly stream: ResumableStream;
+  /** Counted in place of time, since this process may have been suspended between two checks. */
+  checks: number;
+  isAborted: boolean;
+}
+
+/** Counts the writes that wait for their clients. Ends stalled streams, but only while other work lacks memory. */
+export class BlockedStreams {
+  readonly #writes = new Set<BlockedWrite>();
+  #timer: Timer | null = null;
+
+  constructor(
+    private readonly memory: ClientMemory,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Counts a write until `sent` settles. `stream` is null for a stream that must not be ended. */
+  add(sent: Promise<unknown>, length: number, stream: ResumableStream | null): void {
+    const bytes = BUFFERED_BYTES + COPIES * length;
+    const write = stream && { stream, checks: 0, isAborted: false };
+    this.memory.take("responses", bytes);
+    if (write !== null) this.#writes.add(write);
+    this.#updateTimer();
+    const release = (): void => {
+      if (write !== null) this.#writes.delete(write);
+      this.#updateTimer();
+      this.memory.release("responses", bytes);
+    };
+    sent.then(release, release);
+  }
+
+  #updateTimer(): void {
+    if (this.#writes.size > 0) {
+      this.#timer ??= this.clock.schedule(CHECK_INTERVAL_MS, () => this.#checkWrites());
+      return;
+    }
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #checkWrites(): void {
+    this.#timer = null;
+    const isShort = this.memory.wasShortWithin(2 * CHECK_INTERVAL_MS);
+    for (const write of this.#writes) {
+      if (++write.checks <= STALLED_CHECKS || !isShort) continue;
+      if (write.isAborted) write.stream.cut();
+      else write.stream.abort(this.memory.refusalError());
+      write.isAborted = true;
+      write.checks = 0;
+    }
+    this.#updateTimer();
+  }
+}

@@ -1,0 +1,112 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { BodyMeter } from "../../rpc/read-body.ts";
+import { pathOf } from "../../rpc/server.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { isOpen } from "../access/access.ts";
+import { BlockedStreams, type ResumableStream } from "./blocked-streams.ts";
+
+const { method: methods } = HedgerowService;
+
+/** Memory of a call in progress, without its request. */
+const CALL_BYTES = 8 * 1024;
+/** Memory of an open stream, with its watch if it has one. */
+const STREAM_BYTES = 24 * 1024;
+/** A request is held as it came, decoded, and encoded for the leader or the database. */
+const COPIES = 3;
+
+/** Calls that keep a lease or free memory, and the operator's view. They pass a full node. See also `withWaitMemory`. */
+const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
+  [
+    methods.acquireLock,
+    methods.releaseLock,
+    methods.acquireSemaphore,
+    methods.releaseSemaphore,
+    methods.batchClaims,
+    methods.keepHold,
+    methods.cancelWait,
+    methods.acquireRun,
+    methods.renewRun,
+    methods.finishRun,
+    methods.attach,
+    methods.renewAttachment,
+    methods.watchAttachment,
+    methods.finishDeliveries,
+    methods.detach,
+    methods.changeFeed,
+    methods.spillClose,
+    methods.status,
+  ].map(pathOf),
+);
+
+const RESUMABLE: ReadonlySet<DescMethod> = new Set([
+  methods.watchFeed,
+  methods.watchLog,
+  methods.watchPrefix,
+  methods.watchMembers,
+  methods.subscribe,
+]);
+
+/** Returns the meter for a call of the path; undefined if the call is not counted. */
+export type CallMeters = (path: string) => CallMeter | undefined;
+
+/** undefined without a memory limit, so calls then cost no further work. */
+export function callMeters(memory: ClientMemory, clock: Clock): CallMeters | undefined {
+  if (memory.limit === Infinity) return undefined;
+  const blocked = new BlockedStreams(memory, clock);
+  return (path) =>
+    ALWAYS_ADMITTED.has(path) || isOpen(path) ? undefined : new CallMeter(memory, blocked);
+}
+
+/** Counts the memory of one call or stream, until `release`. */
+export class CallMeter implements BodyMeter {
+  #state: "call" | "stream" | "released" = "call";
+  #requestBytes = 0;
+
+  constructor(
+    private readonly memory: ClientMemory,
+    private readonly blocked: BlockedStreams,
+  ) {}
+
+  /** An open stream is not refused, since its earlier messages have had their effect. */
+  countBody(length: number): void {
+    if (this.#state === "stream") this.#setRequestBytes(COPIES * length);
+    const bytes = CALL_BYTES + COPIES * length;
+    if (this.#state !== "call" || bytes <= this.#requestBytes) return;
+    this.#setRequestBytes(0); // a request is not refused for its own size
+    if (!this.memory.hasCapacity("requests")) throw this.memory.refusalError();
+    this.#setRequestBytes(bytes);
+  }
+
+  /** Counts the call as an open stream from now on. Throws `overloaded`. */
+  openStream(): void {
+    if (this.#state !== "call") return;
+    this.#setRequestBytes(0);
+    if (!this.memory.hasCapacity("streams")) throw this.memory.refusalError();
+    this.memory.take("streams", STREAM_BYTES);
+    this.#state = "stream";
+  }
+
+  /** Counts a write of the method's stream that its connection cannot take until `sent` settles. */
+  countBlockedWrite(
+    method: DescMethod,
+    sent: Promise<unknown>,
+    length: number,
+    stream: ResumableStream,
+  ): void {
+    this.blocked.add(sent, length, RESUMABLE.has(method) ? stream : null);
+  }
+
+  release(): void {
+    if (this.#state === "stream") this.memory.release("streams", STREAM_BYTES);
+    this.#state = "released";
+    this.#setRequestBytes(0);
+  }
+
+  #setRequestBytes(bytes: number): void {
+    this.memory.take("requests", bytes);
+    this.memory.release("requests", this.#requestBytes);
+    this.#requestBytes = bytes;
+  }
+}

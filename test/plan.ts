@@ -10,7 +10,7 @@ function inFolder(folder: string, ...names: string[]): string[] {
 /** Tests that need a server, the binary or the git history, or take long. All others are quick. */
 const NOT_QUICK = [
   "test/**/{emulator,long,postgres,slow}/",
-  "test/{client-rules,fuzz,interop,process,release}/",
+  "test/{client-rules,fuzz,interop,pods,process,release}/",
   "test/repo/{docs,package}/",
 ];
 
@@ -57,6 +57,7 @@ const KUBERNETES = [
   "test/repo/docs/deploy.test.ts",
   ...inFolder("repo/docs", "without-kubernetes/*"),
 ];
+const PODS = "test/pods/*.test.ts";
 const RELEASE_FILES = ["test/release/release.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
 const SLOW_PROCESSES = inFolder(
@@ -115,6 +116,7 @@ const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 export const LONG_RUN_ONLY: readonly string[] = [
   OUTSIDE_SUITES,
   KUBERNETES,
+  PODS,
   RELEASE_FILES,
   INSTALLERS,
   SLOW_PROCESSES,
@@ -286,6 +288,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: KUBERNETES,
     lanes: 2,
     needs: [
+      "kubernetes",
       "kubectl-validate",
       "envoy",
       "buildah",
@@ -295,6 +298,12 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       "systemd-analyze",
       ...CLUSTER_NEEDS,
     ],
+  },
+  pods: {
+    files: [PODS],
+    lanes: 1,
+    needs: ["kubernetes", "container-tools", "python-client", ...CLUSTER_NEEDS],
+    isTimed: true,
   },
   frameworks: { files: FRAMEWORKS, lanes: 2, needs: ["redis", "python-client", ...CLUSTER_NEEDS] },
   release: {

@@ -34,13 +34,30 @@ const APT_INSTALL = `
   fi
   export DEBIAN_FRONTEND=noninteractive
   apt-get update && apt-get install -y --no-install-recommends "$@"`;
+/** Unpacks the packages in "$@" and their missing dependencies into "$0". Its own lists let it run beside APT_INSTALL. */
+const APT_UNPACK = `
+  mkdir -p "$0/apt/lists/partial" "$0/apt/archives/partial"
+  apt() { apt-get -o Dir::State::lists="$0/apt/lists" -o Dir::Cache="$0/apt" -o Debug::NoLocking=1 "$@"; }
+  apt update
+  apt install -y --download-only --reinstall --no-install-recommends "$@"
+  for package in "$0"/apt/archives/*.deb; do dpkg -x "$package" "$0"; done
+  rm -r "$0/apt"`;
 
 const debian = (name: string, file = name): DebianTool => ({ debian: name, file });
 const bun = (...words: string[]): BuiltTool => ({ build: [process.execPath, ...words] });
 
-function conda(spec: string, variable: string, path: string): FolderTool {
+/** Packages of Debian that must not change the machine: none of their scripts runs. */
+function unpacked(packages: string, variable: string): FolderTool {
   return {
-    install: (folder) => ["micromamba", "create", "-y", "-p", folder, "-c", "conda-forge", spec],
+    install: (folder) => ["sh", "-ec", APT_UNPACK, folder, ...packages.split(" ")],
+    paths: (folder) => ({ [variable]: folder }),
+  };
+}
+
+function conda(specs: string, variable: string, path: string): FolderTool {
+  const packages = ["-c", "conda-forge", ...specs.split(" ")];
+  return {
+    install: (folder) => ["micromamba", "create", "-y", "-p", folder, ...packages],
     paths: (folder) => ({ [variable]: join(folder, path) }),
   };
 }
@@ -90,6 +107,17 @@ const TOOLS = {
   "systemd-analyze": debian("systemd", "systemd-analyze"),
   unshare: debian("util-linux", "unshare"),
 
+  "container-tools": unpacked(
+    "containerd runc containernetworking-plugins buildah catatonit iptables conntrack dnsmasq-base",
+    "TEST_CONTAINER_TOOLS",
+  ),
+
+  // The oldest version that docs/operate/deploy.md names.
+  kubernetes: conda(
+    "kubernetes-server=1.30.3 kubernetes-node=1.30.3 kubernetes-client=1.30.3 etcd=3.4.16",
+    "TEST_KUBERNETES",
+    "bin",
+  ),
   deno: conda("deno=2.8", "TEST_DENO", "bin/deno"),
   "newest-node": conda("nodejs", "TEST_NODES", "bin/node"),
   node20: conda("nodejs=20", "TEST_NODES", "bin/node"),

@@ -1,5 +1,4 @@
 // A real kube-apiserver judges all manifests of deploy and of the manual, in a namespace with Pod Security `restricted`.
-// TEST_KUBERNETES is a folder with `kube-apiserver` and `etcd`. Default: the test installs them from conda-forge.
 import { $ } from "bun";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -7,6 +6,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
+import { TEST_KUBERNETES } from "../pods/cluster/requirements.ts";
 import { writeCertificate } from "../repo/deploy/certificate.ts";
 import { kustomize, writeKustomization } from "../repo/deploy/kustomize.ts";
 import type { Resources } from "../repo/deploy/resources.ts";
@@ -14,8 +14,6 @@ import { blocksOf, ROOT } from "../repo/docs/manual.ts";
 import { blockWith, runCommands } from "../repo/docs/shell.ts";
 import { KubeApiserver } from "./kube-apiserver.ts";
 
-/** The oldest version that docs/operate/deploy.md names. */
-const PACKAGES = ["kubernetes-server=1.30.3", "etcd=3.4.16"];
 /** The Go module with the definitions of Istio's kinds. */
 const ISTIO = "istio.io/api@v1.27.0";
 const NAMESPACE = "my-namespace";
@@ -25,18 +23,9 @@ describe("kube-apiserver", () => {
   let folder: string;
   let server: KubeApiserver;
 
-  async function installPrograms(): Promise<string> {
-    const prefix = join(folder, "programs");
-    await $`micromamba create -y -p ${prefix} -c conda-forge ${PACKAGES}`.quiet();
-    return join(prefix, "bin");
-  }
-
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "hedgerow-apiserver-"));
-    server = await KubeApiserver.start(
-      process.env.TEST_KUBERNETES ?? (await installPrograms()),
-      folder,
-    );
+    server = await KubeApiserver.start(TEST_KUBERNETES, folder);
     const { Dir: istio } = await $`go mod download -json ${ISTIO}`.cwd(folder).json();
     for (const words of [
       ["create", "namespace", NAMESPACE],

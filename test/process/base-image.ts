@@ -47,10 +47,13 @@ export async function makeBuilder(root: string): Promise<void> {
     "/bin/sh": "/bin/sh",
     "/bin/mkdir": "/bin/mkdir",
   };
-  for (const [target, program] of Object.entries(programs)) {
-    await copyTo(root, program, target);
-    for (const path of (await librariesOf(program)).values()) await copyTo(root, path);
-  }
+  for (const [target, program] of Object.entries(programs)) await addProgram(root, program, target);
+}
+
+/** Copies a program of this machine to `target` in a root file system, with its libraries. */
+export async function addProgram(root: string, program: string, target: string): Promise<void> {
+  await copyTo(root, program, target);
+  for (const path of (await librariesOf(program)).values()) await copyTo(root, path);
 }
 
 async function copyTo(root: string, path: string, target = path): Promise<void> {

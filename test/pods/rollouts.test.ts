@@ -1,0 +1,71 @@
+import { expect } from "bun:test";
+import type { Namespace } from "./cluster/namespace.ts";
+import {
+  LANGUAGES,
+  LIBRARY_IMAGE,
+  SERVICE_IMAGE,
+  servicesOf,
+  startClients,
+  stopClients,
+} from "./load.ts";
+import { checkLoad, unreachedRunningMembers } from "./load-checks.ts";
+import { deployAttached, deployNodes } from "./manual-steps.ts";
+import { describeInPods } from "./scenario.ts";
+
+async function timed(what: string, step: () => Promise<void>): Promise<void> {
+  const startedAt = performance.now();
+  await step();
+  console.log(`${what}: ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+}
+
+async function rollOutAndScaleBesideClients(namespace: Namespace): Promise<void> {
+  await startClients(namespace);
+  for (const round of [1, 2, 3]) await timed(`rollout ${round}`, () => namespace.rollOut());
+  for (const replicas of [8, 1])
+    await timed(`scaling to ${replicas}`, () => namespace.scale(replicas));
+  await stopClients(namespace);
+  expect(namespace.logs("hedgerow").length).toBeGreaterThanOrEqual(3 * 3 + 8);
+}
+
+function expectUndisturbedLoad(namespace: Namespace): void {
+  expect([...checkLoad(namespace), ...unreachedRunningMembers(namespace)]).toEqual([]);
+}
+
+describeInPods("planned stops", (scenario) => {
+  scenario(
+    "with nodes in their own Deployment, three rollouts and scaling from 3 to 8 to 1 fail no call and lose no lock",
+    async (namespace) => {
+      await deployNodes(namespace);
+      await rollOutAndScaleBesideClients(namespace);
+      expectUndisturbedLoad(namespace);
+    },
+  );
+
+  scenario(
+    "with attached services, three rollouts and scaling from 3 to 8 to 1 fail no call and lose no lock",
+    async (namespace) => {
+      await deployAttached(namespace, SERVICE_IMAGE);
+      await rollOutAndScaleBesideClients(namespace);
+      await namespace.scale(0);
+      expectUndisturbedLoad(namespace);
+      const owners = servicesOf(namespace).filter(({ events }) =>
+        events("handled").some(({ kind }) => kind === "sendToOwner"),
+      );
+      expect(new Set(owners.map(({ language }) => language))).toEqual(new Set(LANGUAGES));
+    },
+  );
+
+  scenario("with the library, a rollout fails no call and loses no lock", async (namespace) => {
+    await namespace.cluster.load(LIBRARY_IMAGE);
+    // deploy/library has this command's output for Spanner.
+    await namespace.shell(
+      `hedgerow k8s manifest --namespace my-namespace --mode library --store-secret hedgerow-store \
+        --service-image ${LIBRARY_IMAGE.name} | kubectl apply -f -`,
+    );
+    await namespace.untilRolledOut();
+    await timed("rollout", () => namespace.rollOut());
+    await namespace.scale(0);
+    expectUndisturbedLoad(namespace);
+    expect(servicesOf(namespace)).toHaveLength(6);
+  });
+});

@@ -15,7 +15,7 @@ import hedgerow
 
 rootfs = Path(sys.argv[1])
 modules = rootfs / f"usr/lib/python{sysconfig.get_python_version()}"
-UNUSED = shutil.ignore_patterns("site-packages", "test", "config-*", "*.opt-?.pyc", "idlelib", "ensurepip", "*tkinter*")
+UNUSED = shutil.ignore_patterns("site-packages", "test", "config-*", "*.opt-?.pyc", "idlelib", "lib2to3", "*tkinter*")
 
 
 def copy(source: str, target: Path) -> None:

@@ -109,6 +109,7 @@ const SLOW_SIBLINGS = [
   "test/unit/cli/slow/doctor-cluster.test.ts",
 ];
 const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
+const LOST_WRITES = "test/unit/node/postgres/lost-writes.test.ts";
 const RESTORES = "test/repo/docs/restore.test.ts";
 const STATE_TRIAL = inFolder("interop", "state-trial", "state-controls");
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
@@ -135,6 +136,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   SLOW_SIBLINGS,
   QUERY_PLANS,
   RESTORES,
+  LOST_WRITES,
 ].flat();
 
 const SIMULATIONS = [
@@ -248,11 +250,12 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       ...SPANNER,
       QUERY_PLANS,
       RESTORES,
+      LOST_WRITES,
       ...inFolder("unit/store/postgres", "faults", "migration", "table-order"),
     ],
     // The emulator compares each key of a lookup with each row. With a part of a core, that outlasts a read's deadline.
     lanes: 1,
-    needs: CLUSTER_NEEDS,
+    needs: [...CLUSTER_NEEDS, "faketime"],
     isLong: true,
   },
   compatibility: {

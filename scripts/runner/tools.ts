@@ -89,6 +89,7 @@ const TOOLS = {
   chromium: debian("chromium"),
   curl: debian("curl"),
   "docker-compose": debian("docker-compose"),
+  faketime: debian("faketime"),
   haproxy: debian("haproxy"),
   ip: debian("iproute2", "ip"),
   kubectl: debian("kubernetes-client", "kubectl"),

@@ -15,6 +15,7 @@ import { LogFormat } from "./log-format.ts";
 import { LogReader } from "./read/log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
 import type { LogOptions, StoredLogOptions } from "./options.ts";
+import { Promotions } from "./promotions.ts";
 import { StatePrefixes } from "./state-prefixes/state-prefixes.ts";
 
 /** The parts of a log that has a table. */
@@ -45,10 +46,12 @@ export class Log {
   constructor(options: LogOptions) {
     const purgeDue: PurgeDue = (seen, remainingMs) =>
       this.#open().expiry.purgeDue(seen, remainingMs);
-    const { store } = options;
+    const promotions = options.store && new Promotions(options.store, options);
     const statePrefixes = new StatePrefixes(options);
     this.statePrefixes = statePrefixes;
-    this.#parts = store && openParts({ ...options, store, purgeDue, statePrefixes });
+    this.#parts =
+      promotions &&
+      openParts({ ...options, store: promotions.store, promotions, purgeDue, statePrefixes });
     this.routes = [
       ...commitRoutes(() => this.#open().server),
       serve(LogService.method.reportDueRows, async () => {

@@ -4,6 +4,7 @@ import { COMMON_LIMITS, type EntryLimits, SPANNER_LIMITS } from "../limits.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { PurgeDue } from "./expiry/purge-due.ts";
 import type { Fence, LockStore, LogStore, SettingStore } from "../store/ports.ts";
+import type { Promotions } from "./promotions.ts";
 import type { MemberDeclarers } from "./state-prefixes/prefix-declarers.ts";
 import type { StatePrefixes } from "./state-prefixes/state-prefixes.ts";
 
@@ -54,6 +55,7 @@ export interface LogOptions extends LeaderAccess {
 /** Options of the parts of a log that has a table. */
 export type StoredLogOptions = LogOptions & {
   readonly store: LogStore;
+  readonly promotions: Promotions;
   readonly purgeDue: PurgeDue;
   readonly statePrefixes: StatePrefixes;
 };

@@ -64,7 +64,7 @@ export function countedStore(store: Store, counts: StoreTracker): Store {
         acquireFree &&
         ((...given) => counts.track(CALLS.lock.acquire, () => acquireFree(...given))),
     },
-    log: log && countedCalls(log, CALLS.log, counts),
+    log: log && { ...countedCalls(log, CALLS.log, counts), timeline: log.timeline },
     semaphores: semaphores && {
       hasOtherWriters: semaphores.hasOtherWriters,
       ...countedCalls(semaphores, CALLS.semaphores, counts),

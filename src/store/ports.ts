@@ -236,6 +236,10 @@ export interface Commit {
   readonly fences: readonly Fence[];
   /** Last time at which the commit may take effect, by the clock of `LogStore.time`. Infinity: no limit. */
   readonly validUntil: number;
+  /** The commit is refused on any other timeline. Only for a store with a `timeline`, on a table with an order. */
+  readonly timeline?: number;
+  /** The rows get greater timestamps than this, whatever the database's clock shows. Only with `timeline`. */
+  readonly after?: number;
 }
 
 export type CommitOutcome =
@@ -357,7 +361,20 @@ export interface PageSize {
   readonly bytes: number;
 }
 
+/** The timeline of a database whose replicas were never promoted. */
+export const INITIAL_TIMELINE = 1;
+
+/** Counts the promotions of replicas. After a promotion the table may lack its last commits. */
+export interface ServerTimeline {
+  /** Changes before `end`, `changes`, `newest` or `commit` returns a result of the promoted server. */
+  readonly current: number;
+  /** Adds a listener, which is called after each change of `current`. */
+  onChange(listener: () => void): void;
+}
+
 export interface LogStore {
+  /** Absent if the database never loses a commit. */
+  readonly timeline?: ServerTimeline | undefined;
   /** Abilities may grow while the store is open, by a migration. The store stops reading them once it has all. */
   abilities(options?: CallOptions): Promise<LogAbilities>;
   /**

@@ -14,6 +14,7 @@ import { entryOf, isDeleted } from "../entry.ts";
 import { checkSnapshotKept, SURELY_KEPT_MS, withoutPurged } from "./hidden-versions.ts";
 import { checkPageLimit, MAX_SKIPPED_KEYS } from "./key-page.ts";
 import type { StoredLogOptions } from "../options.ts";
+import { checkNotLost } from "../promotions.ts";
 import { PAGE_SIZE } from "./page.ts";
 import { PageTime } from "./page-time.ts";
 import { checkPrefix, isHiddenFrom } from "./prefix-rules.ts";
@@ -29,7 +30,7 @@ const STATES_OFFSET = 2 ** 52;
 
 type SnapshotOptions = Pick<
   StoredLogOptions,
-  "store" | "runtime" | "retention" | "purgeDue" | "statePrefixes"
+  "store" | "runtime" | "retention" | "purgeDue" | "statePrefixes" | "promotions"
 >;
 
 /** A part of a snapshot, and the position after it. */
@@ -88,9 +89,11 @@ async function readFirstPart(
   read: SnapshotRead,
   call: CallOptions,
 ): Promise<SnapshotPart> {
-  const { store, runtime } = options;
+  const { store, runtime, promotions } = options;
   const readAt = runtime.clock.now();
+  const { timeline } = promotions;
   const page = await readExistingKeys(options, read, call);
+  if (promotions.timeline !== timeline) return await readFirstPart(options, read, call);
   if (runtime.clock.now() - readAt > SURELY_KEPT_MS) {
     if (expiresByAge(options, read)) throw tooOldError(read);
     if (read.what === "list") await checkSnapshotKept(store, { ...read, at: page.at }, call);
@@ -112,6 +115,7 @@ async function readLaterPart(
   if (at > end) throw cursorExpiredError(what, "the position is beyond the table's end");
   // An unchanged table has had no purge since the snapshot began.
   const page = await readExistingKeys(options, read, call, end !== at);
+  checkNotLost(what, at, await options.promotions.readLostRanges(call));
   await checkSnapshotKept(store, { ...read, at }, call);
   if (
     expiresByAge(options, read) &&

@@ -1,8 +1,10 @@
-import { HedgerowError, usageError } from "../../errors.ts";
+import { errorFields, HedgerowError, usageError } from "../../errors.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
+import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { LogStore, SettingStore } from "../../store/ports.ts";
 import { ALARM_ROWS } from "../read/prefix-rules.ts";
+import { readDespiteOutages } from "../watch/watch-target.ts";
 import { PrefixAnnouncer, type UnawareMember } from "./prefix-announcer.ts";
 import { prefixesOverlap, statePrefixesProblem } from "./prefix-checks.ts";
 import { PrefixDeclarers, type PrefixDeclarersOptions } from "./prefix-declarers.ts";
@@ -42,6 +44,7 @@ export class StatePrefixes {
       text: () => this.#text,
       refresh: (call) => this.refresh(call),
     });
+    options.store?.timeline?.onChange(() => void this.#restoreDeclared());
   }
 
   /** Handlers for requests from other nodes. */
@@ -167,6 +170,28 @@ export class StatePrefixes {
     }
     await this.#announcer.announce();
     return isChanged;
+  }
+
+  /** Reads the setting from a promoted replica, and adds the prefixes that it lacks and this node's handlers use. */
+  async #restoreDeclared(): Promise<void> {
+    if (this.#text === null) return;
+    const { runtime, ownDeclarers, logger, shutdown } = this.options;
+    const declared = this.#prefixes.filter((prefix) => {
+      const { byNode, processes } = ownDeclarers(prefix);
+      return byNode || processes.length > 0;
+    });
+    using operation = new Operation(runtime.clock, "read state prefixes", {}, Infinity, shutdown);
+    try {
+      await readDespiteOutages(runtime, operation, async () => {
+        await this.refresh();
+        const lost = declared.filter((prefix) => !this.#prefixes.includes(prefix));
+        if (lost.length > 0) await this.add(lost, { trimHistory: true });
+      });
+    } catch (error) {
+      const message =
+        "cannot check the state prefixes after a promotion: see `hedgerow states list`";
+      if (!shutdown.aborted) logger.warn(message, errorFields(error));
+    }
   }
 
   /** The owners of two clusters would run steps of one key at the same time. */

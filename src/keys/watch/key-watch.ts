@@ -61,11 +61,16 @@ const START: KeyPosition = {
 
 /** One watcher of a key. It reads at its own pace, and keeps one page. */
 export class KeyWatch {
+  /** The timeline that certainly has the watcher's position. */
+  #timeline: number;
+
   constructor(
     private readonly target: KeyTarget,
     private readonly operation: Operation,
     private readonly options: StoredLogOptions,
-  ) {}
+  ) {
+    this.#timeline = options.promotions.timeline;
+  }
 
   /** See HedgerowNode.watch. */
   async *versions(watch: WatchOptions & MovableWatch): AsyncGenerator<LogEntry, never, undefined> {
@@ -128,14 +133,30 @@ export class KeyWatch {
     );
   }
 
-  /** Throws `expired` if versions between the position and the page may have been deleted. */
+  /** Throws `expired` if versions between the position and the page may have been deleted, or if the position is lost. */
   async #readAfter(position: KeyPosition): Promise<SharedPage<VersionsAfter>> {
     const read = await this.target.read(position.after, this.operation);
+    const { timeline } = this.options.promotions;
+    if (timeline !== this.#timeline) {
+      if (await this.#isLost(position)) throw lostError(this.target.source.key);
+      this.#timeline = timeline;
+      return await this.#readAfter(position); // the page may be the former primary's
+    }
     const isLate = this.options.runtime.clock.now() - position.completeAt > SURELY_KEPT_MS;
     if (isLate && (await this.#mayHaveMissed(position, read.page.rows[0]))) {
       throw expiredError(this.target.source.key, position.anchor);
     }
     return read;
+  }
+
+  /** Whether a promoted replica lacks the version at the position. A later `-` row or state replaces it whole. */
+  async #isLost({ after, exists }: KeyPosition): Promise<boolean> {
+    if (after === null || (await this.#find(after))?.timestamp === after.timestamp) return false;
+    const { key, reader } = this.target.source;
+    const newest = await reader.readNewest(key, this.operation);
+    if (newest === null) return exists; // a tombstone may have been erased
+    if (newest.timestamp <= after.timestamp) return true;
+    return after.id !== NO_APPEND_ID && !(await this.#isTrimmed());
   }
 
   /** Versions are deleted from the oldest on, so none is missing while an earlier one exists. */
@@ -180,6 +201,11 @@ function advance(from: KeyPosition, rows: readonly VersionHead[], completeAt: nu
 /** The position of a version, without its value. */
 function cursorOf({ timestamp, id }: VersionHead): LogCursor {
   return { timestamp, id };
+}
+
+function lostError(key: string): HedgerowError {
+  const problem = `a failover of the database has lost the last version of ${JSON.stringify(key)} that this watch saw`;
+  return new HedgerowError("expired", `watch: ${problem}: start a new watch`);
 }
 
 function expiredError(key: string, anchor: LogCursor | null): HedgerowError {

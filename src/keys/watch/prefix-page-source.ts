@@ -14,6 +14,8 @@ interface QuietRange {
 export class PrefixPageSource implements PageSource<number, ChangePage> {
   /** The range after the last version that a read has found. */
   #quiet: QuietRange | null = null;
+  /** Number of calls of `forgetQuietRange`. A read that spans one leaves no range. */
+  #resets = 0;
 
   constructor(
     readonly prefix: string,
@@ -28,15 +30,23 @@ export class PrefixPageSource implements PageSource<number, ChangePage> {
   async read(after: number, signal: SignalKind, caller: ReadCaller): Promise<ChangePage> {
     const quiet = this.#quiet;
     const start = quiet !== null && after >= quiet.after ? Math.max(after, quiet.until) : after;
+    const resets = this.#resets;
     try {
       const page = await this.reader.readChanges(this.prefix, start, signal, caller);
       const lastVersion = page.entries.at(-1)?.timestamp ?? after;
-      if (!page.more) this.#quiet = { after: lastVersion, until: page.position, state: "open" };
+      if (!page.more && resets === this.#resets)
+        this.#quiet = { after: lastVersion, until: page.position, state: "open" };
       return page;
     } catch (error) {
       this.#quiet = null; // after a restore the range may lie beyond the table's end
       throw error;
     }
+  }
+
+  /** Called after a promotion, since the new primary may have versions within the range. */
+  forgetQuietRange(): void {
+    this.#quiet = null;
+    this.#resets++;
   }
 
   /** Skips the other keys' rows up to the table's end or the prefix's next version, and wakes no watcher. */

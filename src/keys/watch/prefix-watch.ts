@@ -1,10 +1,11 @@
 import { usageError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import type { ChangePage, StoredEntry } from "../../store/ports.ts";
+import { type ChangePage, INITIAL_TIMELINE, type StoredEntry } from "../../store/ports.ts";
 import { type Cursor, formatCursor, parseCursor, type SnapshotCursor } from "../read/cursor.ts";
 import { entryOf } from "../entry.ts";
 import { belowFloorError, sinceLastPurges, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
+import { checkNotLost } from "../promotions.ts";
 import type { WatchBatch } from "../../api/watches.ts";
 import type { PrefixPageSource } from "./prefix-page-source.ts";
 import { isOutage, readDespiteOutages, type WatchTarget } from "./watch-target.ts";
@@ -19,12 +20,16 @@ interface Step {
   readonly changed: (() => Promise<void>) | null;
   /** Only at the table's end: start of the read, by this node's clock. */
   readonly completeAt?: number;
+  /** Only at the table's end: the timeline that has the cursor. */
+  readonly timeline?: number;
 }
 
 /** One watcher of a prefix. It reads at its own pace, and keeps one page. */
 export class PrefixWatch {
   /** Time by this node's clock at which the watcher was last at the table's end. */
   #completeAt = Number.NEGATIVE_INFINITY;
+  /** The timeline that certainly has the watcher's position. */
+  #timeline = INITIAL_TIMELINE;
 
   constructor(
     private readonly target: PrefixTarget,
@@ -53,6 +58,7 @@ export class PrefixWatch {
         step = await readDespiteOutages(runtime, operation, read);
       }
       position = step.cursor;
+      this.#timeline = step.timeline ?? this.#timeline;
       this.#completeAt = step.completeAt ?? this.#completeAt;
       const cursor = formatCursor(position, prefix);
       const synced = step.changed !== null;
@@ -89,7 +95,12 @@ export class PrefixWatch {
   }
 
   async #readChanges(after: number): Promise<Step> {
+    const { promotions } = this.options;
+    const { timeline } = promotions;
     const { page, signals, readAt } = await this.target.read(after, this.operation);
+    if (promotions.timeline !== timeline) return await this.#readChanges(after);
+    if (timeline !== this.#timeline)
+      checkNotLost("watch", after, await this.target.source.reader.readLostRanges(this.operation));
     const isLate = this.options.runtime.clock.now() - this.#completeAt > SURELY_KEPT_MS;
     if (isLate && after < (await this.target.source.reader.readFloor(this.operation))) {
       throw belowFloorError("watch");
@@ -104,6 +115,7 @@ export class PrefixWatch {
       cursor,
       changed: () => this.target.changedSince({ signals }),
       completeAt: readAt,
+      timeline,
     };
   }
 }

@@ -57,6 +57,7 @@ export class WatchTargets {
       create: (prefix) => new WatchTarget(new PrefixPageSource(prefix, prefixReader), clock),
     };
     this.#catchUps = this.#prefixKind.poller.addRounds((targets) => this.#catchUp(targets));
+    options.store.timeline?.onChange(() => this.#onPromotion());
   }
 
   get size(): number {
@@ -117,6 +118,16 @@ export class WatchTargets {
   stop(): void {
     this.#keyKind.poller.stop();
     this.#prefixKind.poller.stop();
+  }
+
+  /** Drops all that was read from the former primary. Each watcher checks its position with its next read. */
+  #onPromotion(): void {
+    for (const target of this.#keys.values()) target.closeRead();
+    for (const target of this.#prefixes.values()) {
+      target.closeRead();
+      target.source.forgetQuietRange();
+    }
+    this.pollAll();
   }
 
   #catchUp(targets: ReadonlySet<PrefixTarget>): void {

@@ -1,6 +1,7 @@
 import type { ChangePage, LogStore } from "../../store/ports.ts";
 import { floorOf, readFloorRow } from "../expiry/floor.ts";
 import type { StoredLogOptions } from "../options.ts";
+import type { LostRange } from "../promotions.ts";
 import { cursorExpiredError, type SnapshotCursor } from "../read/cursor.ts";
 import { PAGE_SIZE } from "../read/page.ts";
 import { isHiddenFrom } from "../read/prefix-rules.ts";
@@ -27,6 +28,7 @@ export class WatchedPrefixReader {
   readonly #snapshots: ReadQueue;
   readonly #scans: BatchedRead<PrefixRead, ChangePage | null>;
   readonly #floor: BatchedRead<null, number>;
+  readonly #lostRanges: BatchedRead<null, LostRange[]>;
 
   constructor(private readonly options: StoredLogOptions) {
     const { store } = options;
@@ -35,6 +37,10 @@ export class WatchedPrefixReader {
     this.#changes = new ReadQueue(options);
     this.#snapshots = new ReadQueue(options);
     this.#scans = new BatchedRead(clock, SCAN_BATCHES, (reads) => scanForPrefixes(store, reads));
+    this.#lostRanges = new BatchedRead(clock, FLOOR_BATCHES, async (reads) => {
+      const ranges = await options.promotions.readLostRanges(READ_LIMITS);
+      return reads.map(() => ranges);
+    });
     this.#floor = new BatchedRead(clock, FLOOR_BATCHES, async (reads) => {
       const floor = floorOf(await readFloorRow(store, READ_LIMITS));
       return reads.map(() => floor);
@@ -71,6 +77,11 @@ export class WatchedPrefixReader {
   /** The greatest timestamp of a tombstone that may be erased, read after this call. */
   readFloor(caller: ReadCaller): Promise<number> {
     return this.#floor.readNow(null, caller);
+  }
+
+  /** The positions that promotions have lost, read after this call. */
+  readLostRanges(caller: ReadCaller): Promise<readonly LostRange[]> {
+    return this.#lostRanges.readNow(null, caller);
   }
 
   async #readAlone(prefix: string, after: number): Promise<ChangePage> {

@@ -63,7 +63,10 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   return {
     lock: postgresLocks(ownWriter, new GuardedWriter(users, tables), tables),
     settings,
-    log: logTable === "" ? null : postgresLog(log, tables, order),
+    log:
+      logTable === ""
+        ? null
+        : { ...postgresLog(log, tables, order), timeline: connector.servers.timeline },
     semaphores: logTable === "" ? null : postgresSemaphores(log, tables),
     shards: (lockName) => postgresShards(ownWriter, tables, lockName),
     servers: serverHistory(connector, own),

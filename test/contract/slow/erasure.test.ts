@@ -64,7 +64,8 @@ async function openLeader(store: Store, stack: AsyncDisposableStack) {
     ...shared,
     runtime: { ...runtime, clock: { ...clock, now: fastNow, schedule } },
     store: new Proxy(log, {
-      get: (_, name: keyof LogStore) => (name === "time" ? time : log[name].bind(log)),
+      get: (_, name: keyof LogStore) =>
+        name === "time" ? time : name === "timeline" ? undefined : log[name].bind(log),
     }),
     locks: store.lock,
     logger: silentLogger,

@@ -34,6 +34,8 @@ export const BARE_ROW: LockColumns = { token: null, writer: null, heartbeat: nul
 
 /** The lock table in memory, with markers as in Spanner. Each method is one transaction. */
 export class LockTable {
+  /** Grows with each promotion of a replica. */
+  timeline = 1;
   readonly lacksAges: boolean = false;
   readonly rows = new Map<string, LockColumns>();
   #lastCommit = 0;

@@ -161,13 +161,15 @@ function checkDistinctIds({ rows }: Commit): void {
   if (distinct.size < appended.length) throw usageError("a commit has a version twice: drop one");
 }
 
-function mayCommit(tables: MemoryTables, { rows, expected, fences, validUntil }: Commit): boolean {
+function mayCommit(tables: MemoryTables, commit: Commit): boolean {
+  const { rows, expected, fences, validUntil, timeline = tables.locks.timeline } = commit;
   const isNewest = ({ key, id, timestamp }: ExpectedVersion) => {
     const newest = tables.versions(key).at(-1);
     if (newest === undefined) return id === "";
     return newest.id === id && (timestamp ?? newest.timestamp) === newest.timestamp;
   };
   return (
+    timeline === tables.locks.timeline &&
     timeOf(tables) <= validUntil &&
     expected.every(isNewest) &&
     fences.every(({ name, token }) => tables.locks.token(name) === token) &&
@@ -175,8 +177,8 @@ function mayCommit(tables: MemoryTables, { rows, expected, fences, validUntil }:
   );
 }
 
-function insertRows(tables: MemoryTables, { rows }: Commit): CommitOutcome {
-  const first = tables.nextTimestamp();
+function insertRows(tables: MemoryTables, { rows, after = 0 }: Commit): CommitOutcome {
+  const first = Math.max(tables.nextTimestamp(), after + 1);
   const step = tables.abilities.versionsPerKey === "any" ? 1 : 0;
   const timestamps = rows.map((row, n) => tables.insert(row, first + n * step));
   tables.observer?.inserted(rows.map((row, n) => ({ ...row, timestamp: first + n * step })));

@@ -74,7 +74,9 @@ export class MemoryTables {
   snapshot(): () => StoredEntry[] {
     const locks = new Map(this.locks.rows);
     const versions = new Map([...this.#versions].map(([key, ids]) => [key, new Map(ids)]));
+    const { length } = this.#inserted;
     return () => {
+      this.#inserted.splice(length);
       const all = [...this.keys()].flatMap((key) => this.versions(key));
       const gone = all.filter(({ key, id }) => versions.get(key)?.has(id) !== true);
       this.locks.rows.clear();

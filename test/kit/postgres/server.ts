@@ -10,7 +10,7 @@ import {
   rmSync,
   statSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { machine, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { freePort } from "../ports.ts";
 
@@ -40,6 +40,12 @@ export function findPostgres(): string | null {
   const packaged = join(VERSIONS, WANTED_VERSION ?? newest ?? "none", "bin/postgres");
   const program = existsSync(packaged) ? packaged : Bun.which("postgres");
   return program === null ? null : dirname(realpathSync(program));
+}
+
+/** The library of Debian's package libfaketime; null if it is not installed. */
+export function findFakeTime(): string | null {
+  const library = `/usr/lib/${machine()}-linux-gnu/faketime/libfaketime.so.1`;
+  return existsSync(library) ? library : null;
 }
 
 /**
@@ -139,13 +145,20 @@ export class PostgresServer implements AsyncDisposable {
     return `postgres://postgres@${this.host}/postgres`;
   }
 
-  /** Starts the server, and waits until it accepts connections. */
-  async restart(): Promise<void> {
+  /** Starts the server, and waits until it accepts connections. A clock that lags needs libfaketime. */
+  async restart(clockLagSeconds = 0): Promise<void> {
+    const withClock =
+      clockLagSeconds === 0
+        ? []
+        : ["env", `LD_PRELOAD=${findFakeTime()}`, `FAKETIME=-${clockLagSeconds}`];
     const binary = programOf("postgres");
-    const child = Bun.spawn([...AS_POSTGRES, binary, "-D", join(this.folder, "data")], {
-      cwd: join(this.folder, "data"),
-      stdio: ["ignore", "ignore", Bun.file(join(this.folder, "log"))],
-    });
+    const child = Bun.spawn(
+      [...AS_POSTGRES, ...withClock, binary, "-D", join(this.folder, "data")],
+      {
+        cwd: join(this.folder, "data"),
+        stdio: ["ignore", "ignore", Bun.file(join(this.folder, "log"))],
+      },
+    );
     this.#child = child;
     const ready = programOf("pg_isready");
     for (let tries = 0; tries < START_MS / 20; tries++) {

@@ -190,6 +190,7 @@ export class SimulatedCluster {
       trace,
       observer,
       this.options.generations,
+      this.postgres,
     );
     this.#storeLinks.set(address, link);
     const incarnation = Math.floor(machine.wallMicros() / 1e3);

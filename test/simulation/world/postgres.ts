@@ -23,7 +23,6 @@ interface PostgresColumns extends LockColumns {
 /** The lock table with PostgreSQL's rules: the database's clock gives no heartbeat an age, and a promotion ends all claims. */
 export class PostgresLocks extends LockTable {
   override readonly lacksAges = true;
-  #timeline = 1;
 
   constructor(private readonly wallClock: Clock) {
     super(wallClock);
@@ -31,27 +30,27 @@ export class PostgresLocks extends LockTable {
 
   /** Makes a replica the primary. */
   promote(): void {
-    this.#timeline++;
+    this.timeline++;
   }
 
   /** Returns null also for a claim of an earlier timeline. */
   override token(name: string): number | null {
     const row = this.#row(name);
-    return row?.timeline === this.#timeline ? row.token : null;
+    return row?.timeline === this.timeline ? row.token : null;
   }
 
   /** Returns age 0 for a held lock: each node measures the age by its own clock. */
   override read(name: string): LockRow | null {
     const row = this.#row(name);
     if (row === undefined) return null;
-    const isReleased = row.heartbeat === 0 && row.timeline === this.#timeline;
+    const isReleased = row.heartbeat === 0 && row.timeline === this.timeline;
     return {
       token: validToken(row.token),
       writer: row.writer ?? "",
-      heartbeatId: `${this.#timeline}/${row.token}/${row.heartbeat}`,
+      heartbeatId: `${this.timeline}/${row.token}/${row.heartbeat}`,
       ageMs: isReleased ? Infinity : 0,
       leaseMs: validLease(row.leaseMs),
-      ...(row.timeline === this.#timeline && !isReleased && { takeOverId: row.heartbeat ?? 0 }),
+      ...(row.timeline === this.timeline && !isReleased && { takeOverId: row.heartbeat ?? 0 }),
     };
   }
 
@@ -71,7 +70,7 @@ export class PostgresLocks extends LockTable {
     if (!mayTakeOver(row, terms)) return { kind: "refused", row };
     const token = Math.max(rising(this.wallClock.wallMicros(), row?.token ?? 0), minToken);
     const heartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? 1);
-    this.#set(name, { token, writer, heartbeat, leaseMs, timeline: this.#timeline });
+    this.#set(name, { token, writer, heartbeat, leaseMs, timeline: this.timeline });
     return { kind: "acquired", token };
   }
 

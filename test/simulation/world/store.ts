@@ -15,6 +15,7 @@ import type {
 } from "../../../src/store/ports.ts";
 import { WriteGenerations } from "../../../src/store/postgres/connection/guarded-writer.ts";
 import type { ShardStore } from "../../../src/store/shard-ports.ts";
+import { TimelineTracker } from "../../../src/store/timeline-tracker.ts";
 import type { Machine } from "./machine.ts";
 import type { Prng } from "./prng.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -92,6 +93,7 @@ export class StoreLink {
   >();
   /** Ends each call without a response. */
   readonly #unanswered = new Set<() => void>();
+  readonly #timeline = new TimelineTracker();
 
   constructor(
     private readonly database: Store,
@@ -104,6 +106,8 @@ export class StoreLink {
     private readonly observer: CommitObserver,
     /** Whether writes name their generations. Otherwise an abandoned write takes effect whenever it arrives. */
     private readonly hasGenerations = false,
+    /** null if the database has no replicas. */
+    private readonly server: { readonly timeline: number } | null = null,
   ) {}
 
   /** Called when the faults end. Like PostgreSQL's adapter, ends the calls that were lost before their timeouts. */
@@ -190,6 +194,7 @@ export class StoreLink {
       },
       shards: (lockName) => this.#shards(this.database.shards(lockName)),
       log: {
+        timeline: this.server === null ? undefined : this.#timeline,
         abilities: (options) => this.#abilities(log, options),
         commit: (commit, fence, options) => this.#commit(log, commit, fence, options),
         lookUp: (lookup, options) =>
@@ -323,6 +328,7 @@ export class StoreLink {
           machine.arrive(() => {
             timer.cancel();
             this.#unanswered.delete(end);
+            if (this.server !== null) this.#timeline.update(this.server.timeline);
             settle();
           }),
         );

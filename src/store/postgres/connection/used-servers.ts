@@ -1,5 +1,6 @@
 import { HedgerowError } from "../../../errors.ts";
 import { RecentMap } from "../../../runtime/recent-map.ts";
+import { TimelineTracker } from "../../timeline-tracker.ts";
 import type { PrimaryServer } from "./server-reader.ts";
 
 /** Maximum number of servers to remember, and of their copies. */
@@ -24,6 +25,8 @@ interface ServerName {
  * original.
  */
 export class UsedServers {
+  /** The timeline of the server in use. */
+  readonly timeline = new TimelineTracker();
   #servers: readonly PrimaryServer[] = [];
   /** The newest timeline that this node has seen, or a peer that used the same server before. */
   #timeline = "";
@@ -56,6 +59,7 @@ export class UsedServers {
     const others = this.#servers.filter(({ started }) => started !== server.started);
     this.#servers = [{ ...server, tables }, ...others].slice(0, MAX_SERVERS);
     this.#updateText();
+    this.timeline.update(Number.parseInt(server.timeline, 16));
   }
 
   /** Whether a server has another database or other tables than the servers that this node has used. */

@@ -146,7 +146,7 @@ interface CommitRow {
 /** The commit on tables with an order. It locks the fences' rows before the table, like all other writers. */
 export function orderedCommit(
   tables: Tables,
-  { rows, expected, fences, validUntil }: Commit,
+  { rows, expected, fences, validUntil, timeline, after }: Commit,
   fence: Fence | null,
 ): CommitStatement {
   const bound = new BoundValues(fenceValues(fence));
@@ -157,7 +157,13 @@ export function orderedCommit(
     bound.addColumn(expected, "bigint", ({ timestamp }) => timestamp ?? null),
     bound.add(lastValidTime(validUntil), "bigint"),
   ];
-  const time = `CASE WHEN ${fencesHold(tables, fences, bound)} THEN ${tables.commit}(${parameters}) END`;
+  let holds = fencesHold(tables, fences, bound);
+  if (timeline !== undefined)
+    holds += ` AND ('x' || ${TIMELINE})::bit(32)::bigint = ${bound.add(timeline, "bigint")}`;
+  let write = `${tables.commit}(${parameters})`;
+  if (after !== undefined)
+    write = `CASE WHEN ${tables.tick}(1, ${bound.add(after, "bigint")}) > 0 THEN ${write} END`;
+  const time = `CASE WHEN ${holds} THEN ${write} END`;
   return withFence(tables, fence, bound, ` SELECT ${time} AS time FROM fence`);
 }
 

@@ -19,6 +19,7 @@ import {
   selectVersion,
   sortKey,
   tableEnd,
+  TIMELINE,
   VERSION_ROWS,
 } from "../sql.ts";
 import type { Tables } from "../schema/tables.ts";
@@ -30,14 +31,14 @@ const ASCII_ENDED = /^.{0,250}[ -~]/su;
 
 /** Reads by prefix, on a table with an order. Each call is one statement, whose work is bounded by its page. */
 export class PrefixReader {
-  /** The table's end as SQL that fails if the order is gone. */
+  /** The table's end as SQL that fails if the order is gone, or if a pooler has changed the server. */
   readonly #end: string;
 
   constructor(
     private readonly lane: ConnectionLane,
     private readonly tables: Tables,
   ) {
-    this.#end = `CASE WHEN ${quoteText(tables.clock)}::regclass IS NOT NULL THEN ${tableEnd(tables)} END`;
+    this.#end = `CASE WHEN ${quoteText(tables.clock)}::regclass IS NOT NULL AND ${TIMELINE} <> '' THEN ${tableEnd(tables)} END`;
   }
 
   async end(options: CallOptions): Promise<number> {
@@ -106,7 +107,7 @@ export class PrefixReader {
             WHERE ${matches(prefix, "$1::text", "k.key")} ORDER BY timestamp DESC LIMIT 1) AS v ON true
           WHERE starts_with(k.key, ${first})
           WINDOW earlier AS (ORDER BY sorted, hash)) AS page ON true
-      WHERE ${quoteText(tables.clock)}::regclass IS NOT NULL ORDER BY sorted, hash`;
+      WHERE ${quoteText(tables.clock)}::regclass IS NOT NULL AND ${TIMELINE} <> '' ORDER BY sorted, hash`;
     type Row = Version & { position: string };
     const rows = await this.lane.read<Row>("list a prefix", options, text, bound.values);
     const taken = rows.filter(({ fits }) => fits);

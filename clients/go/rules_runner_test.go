@@ -520,7 +520,8 @@ func (s *ruleSession) RoundTrip(request *http.Request) (*http.Response, error) {
 	number := len(s.responses)
 	s.responses = append(s.responses, response.parts)
 	s.mu.Unlock()
-	s.emit(ruleEvent{"event": "request", "number": number, "url": request.URL.String(), "body": body})
+	timeout := request.Header.Get("Connect-Timeout-Ms")
+	s.emit(ruleEvent{"event": "request", "number": number, "url": request.URL.String(), "timeout": timeout, "body": body})
 	context.AfterFunc(ctx, func() { s.emit(ruleEvent{"event": "abort", "number": number}) })
 	if err := response.receive(); err != nil {
 		return nil, err

@@ -18,7 +18,10 @@ export interface ClientSettings {
   readonly shareRequests?: boolean;
 }
 
-export type Step = ProgramStep | NodeStep | Expectation | { readonly passMs: number };
+export type Step = ProgramStep | NodeStep | Expectation | TimeStep;
+
+/** Time passes: milliseconds, or the timeout in the header of the request with this name. */
+type TimeStep = { readonly passMs: number } | { readonly passTimeoutOf: string };
 
 /** The program starts a call, or cancels one. A call's name is its `as`, else its `key`, `name` or `call`. */
 export type ProgramStep =

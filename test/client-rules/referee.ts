@@ -33,10 +33,15 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   notices: ["afterMs"],
   aborts: ["afterMs"],
   passMs: [],
+  passTimeoutOf: [],
 };
 
 /** An item has the number of its feed's request. */
-type Request = SentRequest & { readonly event: "request"; readonly item?: Item };
+type Request = SentRequest & {
+  readonly event: "request";
+  readonly item?: Item;
+  readonly timeout?: string;
+};
 type ClientEvent = Exclude<RunnerEvent, { event: "request" | "abort" }> | Request;
 type DefaultResponse = Extract<NodeStep, { whenever: Method }>;
 
@@ -117,6 +122,7 @@ class Referee {
     else if ("cancel" in step)
       await this.#run({ do: "cancel", number: this.#numberOf(step.cancel) });
     else if ("passMs" in step) await this.#pass(step.passMs);
+    else if ("passTimeoutOf" in step) await this.#pass(this.#timeoutMsOf(step.passTimeoutOf));
     else {
       const requests = [step.respondTo].flat().map((name) => this.#openRequest(name));
       await this.#respond(requests, step.respond);
@@ -300,6 +306,12 @@ class Referee {
     const request = this.#namedRequests.get(name);
     if (request === undefined) throw new Error(`no request is named ${name}`);
     return request;
+  }
+
+  #timeoutMsOf(name: string): number {
+    const { timeout } = this.#namedRequest(name);
+    if (!timeout) throw new Error("the request has no timeout");
+    return Number(timeout);
   }
 
   /** A response to an aborted request would test nothing. */

@@ -33,6 +33,8 @@ export type RunnerEvent =
       readonly number: number;
       readonly url: string;
       readonly body: string;
+      /** The header `connect-timeout-ms`; empty without one. */
+      readonly timeout: string;
     }
   | { readonly event: "abort"; readonly number: number }
   | { readonly event: "return"; readonly number: number; readonly value: unknown }

@@ -263,7 +263,12 @@ class Session {
     };
   }
 
-  async #send({ url, body, signal }: UniversalClientRequest): Promise<UniversalClientResponse> {
+  async #send({
+    url,
+    header: given,
+    body,
+    signal,
+  }: UniversalClientRequest): Promise<UniversalClientResponse> {
     const sent = Buffer.from(await bytesOf(body as AsyncIterable<Uint8Array>)).toString("base64");
     signal?.throwIfAborted();
     const parts: ResponsePart[] = [];
@@ -273,7 +278,8 @@ class Session {
       parts.push(part);
       wake();
     });
-    this.events.push({ event: "request", number, url, body: sent });
+    const timeout = given.get("connect-timeout-ms") ?? "";
+    this.events.push({ event: "request", number, url, timeout, body: sent });
     signal?.addEventListener("abort", () => {
       this.events.push({ event: "abort", number });
       wake();

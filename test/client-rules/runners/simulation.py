@@ -8,7 +8,7 @@ import queue
 import selectors
 import threading
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from types import SimpleNamespace
 from typing import Any
@@ -17,6 +17,7 @@ from unittest.mock import patch
 import pyqwest
 
 Json = dict[str, Any]
+Headers = Mapping[str, str]
 
 _STEP = 1e-6
 """Seconds by which the clock passes a timer, which rounding must not leave undue."""
@@ -129,11 +130,12 @@ class Network:
         self._is_closed = False
         self._lock = threading.Lock()
 
-    def send(self, url: str, body: bytes, responder: Callable[[Json], object]) -> int:
+    def send(self, url: str, headers: Headers, body: bytes, responder: Callable[[Json], object]) -> int:
         with self._lock:
             number = len(self._responders)
             self._responders.append(responder)
-        events.append({"event": "request", "number": number, "url": url, "body": base64.b64encode(body).decode()})
+        timeout, encoded = headers.get("connect-timeout-ms", ""), base64.b64encode(body).decode()
+        events.append({"event": "request", "number": number, "url": url, "timeout": timeout, "body": encoded})
         if self._is_closed:
             responder(_FORBIDDEN)
         return number
@@ -171,9 +173,9 @@ def _whole_response(part: Json) -> pyqwest.FullResponse:
 
 
 class _BlockingClient:
-    def post(self, url: str, headers: object, content: bytes, timeout: float) -> pyqwest.FullResponse:
+    def post(self, url: str, headers: Headers, content: bytes, timeout: float) -> pyqwest.FullResponse:
         parts: queue.SimpleQueue[Json | None] = queue.SimpleQueue()
-        number = network.send(url, content, parts.put)
+        number = network.send(url, headers, content, parts.put)
         try:
             return _whole_response(_take(parts, now + timeout))
         finally:
@@ -181,13 +183,13 @@ class _BlockingClient:
 
 
 class _AsyncClient:
-    async def post(self, url: str, headers: object, content: bytes) -> pyqwest.FullResponse:
-        async with self._request(url, content) as parts:
+    async def post(self, url: str, headers: Headers, content: bytes) -> pyqwest.FullResponse:
+        async with self._request(url, headers, content) as parts:
             return _whole_response(await parts.get())
 
     @asynccontextmanager
     async def stream(
-        self, method: str, url: str, headers: object, content: bytes | AsyncIterator[bytes]
+        self, method: str, url: str, headers: Headers, content: bytes | AsyncIterator[bytes]
     ) -> AsyncIterator[SimpleNamespace]:
         async def chunks(part: Json) -> AsyncIterator[bytes]:
             yield base64.b64decode(part.get("body", ""))
@@ -198,17 +200,16 @@ class _AsyncClient:
                 raise _connection_error(part)
 
         body = content if isinstance(content, bytes) else b"".join([chunk async for chunk in content])
-        async with self._request(url, body) as parts:
+        async with self._request(url, headers, body) as parts:
             first = await parts.get()
-            headers = _headers_of(first)
             yield SimpleNamespace(
-                status=first["status"], headers=headers, content=chunks(first), trailers=pyqwest.Headers()
+                status=first["status"], headers=_headers_of(first), content=chunks(first), trailers=pyqwest.Headers()
             )
 
     @asynccontextmanager
-    async def _request(self, url: str, body: bytes) -> AsyncIterator[asyncio.Queue[Json]]:
+    async def _request(self, url: str, headers: Headers, body: bytes) -> AsyncIterator[asyncio.Queue[Json]]:
         loop, parts = asyncio.get_running_loop(), asyncio.Queue[Json]()
-        number = network.send(url, body, lambda part: loop.call_soon_threadsafe(parts.put_nowait, part))
+        number = network.send(url, headers, body, lambda part: loop.call_soon_threadsafe(parts.put_nowait, part))
         try:
             yield parts
         finally:

@@ -137,7 +137,7 @@ function openParts(options: StoredLogOptions): LogParts {
   const expiry = new Expiry({
     ...options,
     write: (write) => fenced.write(write),
-    writeInBackground: (write) => fenced.writeInBackground(write),
+    writeInBackground: (write, kind) => fenced.writeInBackground(write, kind),
   });
   const warner = new RateLimitedWarner(clock, options.logger);
   const shared: CommitterOptions = {

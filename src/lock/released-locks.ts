@@ -1,3 +1,4 @@
+import { AdaptiveBatchSize } from "../concurrency/adaptive-batch-size.ts";
 import { errorFields } from "../errors.ts";
 import type { Fence } from "../store/ports.ts";
 import { type LeadsAfter, type SweeperOptions, termPauses } from "./term-pauses.ts";
@@ -29,8 +30,11 @@ interface Batch {
 export class ReleasedLocks {
   /** Releases that were reported to this node since its last sweep began, in any term. */
   #releases = 0;
+  readonly #removalSize: AdaptiveBatchSize;
 
-  constructor(private readonly options: SweeperOptions) {}
+  constructor(private readonly options: SweeperOptions) {
+    this.#removalSize = new AdaptiveBatchSize(options.runtime.clock, PAGE);
+  }
 
   /** Called on the leader when a holder reports a release. */
   countRelease(): void {
@@ -87,8 +91,23 @@ export class ReleasedLocks {
         const waitMs = Math.min(CHECK_EVERY_MS, Math.max(PAUSE_MS, dueAt - clock.now()));
         if (!(await leadsAfter(waitMs))) return found;
       } while (clock.now() < dueAt);
-      await store.remove(locks);
+      await this.#remove([...locks], leadsAfter);
     }
     return found;
+  }
+
+  /** Deletes the rows in at most half of the time, until the term ends. */
+  async #remove(locks: Fence[], leadsAfter: LeadsAfter): Promise<void> {
+    const { store, runtime } = this.options;
+    while (locks.length > 0) {
+      const startedAt = runtime.clock.now();
+      const batch = locks.splice(0, this.#removalSize.rows);
+      await this.#removalSize.measure(
+        batch.length,
+        () => store.remove(batch),
+        () => batch.length,
+      );
+      if (!(await leadsAfter(runtime.clock.now() - startedAt))) return;
+    }
   }
 }

@@ -1,4 +1,5 @@
 import { HedgerowError, isOutcomeUnknown } from "../../errors.ts";
+import { AdaptiveBatchSize } from "../../concurrency/adaptive-batch-size.ts";
 import { Deadlines, type Expiring } from "../../concurrency/deadlines.ts";
 import { notLeaderError } from "../../leader/call-leader.ts";
 import type { HeldLease, Leadership } from "../../lease/lease.ts";
@@ -32,7 +33,7 @@ import type { LogClock } from "./log-clock.ts";
 const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
-/** Minimum rate of background writes. If commits are slow, as with a distant replica, each takes more of them. */
+/** Target rate of background writes. With a distant replica each commit takes more of them, unless rows are slow. */
 const BACKGROUND_ROWS_PER_MS = 8;
 /** Batches whose shortest duration counts as the store's speed. So a short stall enlarges no commit. */
 const TIMED_BATCHES = 8;
@@ -54,6 +55,9 @@ const NO_LEASE = { token: null, fence: null } as const;
 type Authority = HeldLease | typeof NO_LEASE;
 
 type FailedCommit = Extract<CommitOutcome, { kind: "failed" }>;
+
+/** A write of the leader's own. `awaited`: a call waits for it. `unawaited`: none does. */
+export type BackgroundKind = "awaited" | "unawaited";
 
 /** Time limits of a write. */
 export interface WriteLimits {
@@ -103,9 +107,12 @@ export class Committer {
   /** Durations of the last batches, newest first. */
   readonly #lastBatchesMs: number[] = [0];
   readonly #deadlines: Deadlines<QueuedWrite>;
+  /** Limits the rows of each kind of background write in a commit. */
+  readonly #backgroundSize: AdaptiveBatchSize;
 
   constructor(private readonly options: CommitterOptions) {
     this.#deadlines = new Deadlines(options.clock);
+    this.#backgroundSize = new AdaptiveBatchSize(options.clock, BATCH.items);
     options.shutdown.addEventListener("abort", () => this.#stop(), { once: true });
   }
 
@@ -120,23 +127,23 @@ export class Committer {
    * `fenced` (by the write's own fence), and the store's errors.
    */
   write(write: Write, limits: WriteLimits = this.#defaultLimits()): Promise<number> {
-    return this.#submit(write, limits, false);
+    return this.#submit(write, limits, null);
   }
 
   /**
-   * Like `write`, for a write that no caller waits for. It gets only a share of each commit, and later writes may
+   * Like `write`, for the leader's own work. It gets only a share of each commit, and later writes may
    * overtake it, so it needs a condition on each of its keys.
    */
-  writeInBackground(write: Write): Promise<number> {
-    return this.#submit(write, this.#defaultLimits(), true);
+  writeInBackground(write: Write, kind: BackgroundKind = "unawaited"): Promise<number> {
+    return this.#submit(write, this.#defaultLimits(), kind);
   }
 
-  #submit(write: Write, limits: WriteLimits, isBackground: boolean): Promise<number> {
+  #submit(write: Write, limits: WriteLimits, background: BackgroundKind | null): Promise<number> {
     if (this.#authority() === null) return Promise.reject(this.#inactiveError(write));
     const { self, random } = this.options;
     return new Promise((resolve, reject) => {
       const queued = new QueuedWrite(write, rowsOf(write, self, random), limits, resolve, reject);
-      queued.isBackground = isBackground;
+      queued.background = background;
       this.#deadlines.add(queued);
       this.#enqueue(queued);
     });
@@ -183,17 +190,20 @@ export class Committer {
       this.options.format.versionsPerKey === "any" ? null : new Map<string, number>();
     const batch: QueuedWrite[] = [];
     const skipped: QueuedWrite[] = [];
-    let backgroundRows = this.#backgroundShare();
+    const rowsLeft = { awaited: this.#backgroundSize.rows, unawaited: this.#backgroundShare() };
     let items = 0;
     let bytes = 0;
     for (const queued of this.#queue) {
       const key = queued.rows[0]?.key ?? "";
       const taken = takenOfKey?.get(key) ?? 0;
-      if (taken === WRITES_PER_KEY || (queued.isBackground && backgroundRows <= 0)) {
+      if (
+        taken === WRITES_PER_KEY ||
+        (queued.background !== null && rowsLeft[queued.background] <= 0)
+      ) {
         skipped.push(queued);
         continue;
       }
-      if (queued.isBackground) backgroundRows -= queued.rows.length;
+      if (queued.background !== null) rowsLeft[queued.background] -= queued.rows.length;
       items += queued.rows.length + queued.write.conditions.length;
       bytes += queued.bytes;
       if (batch.length > 0 && (items > BATCH.items || bytes > BATCH.bytes)) break;
@@ -204,12 +214,12 @@ export class Committer {
     return batch;
   }
 
-  /** Rows of background writes for the next commit. They exceed the other rows, so expiry outpaces the puts. */
+  /** Rows of unawaited writes for the next commit. On a fast database they exceed the other rows, so expiry outpaces the puts. */
   #backgroundShare(): number {
     const forRate = BACKGROUND_ROWS_PER_MS * Math.min(...this.#lastBatchesMs);
     let rows = Math.max(this.options.format.backgroundRowsPerCommit, forRate);
-    for (const queued of this.#queue) if (!queued.isBackground) rows += queued.rows.length;
-    return rows;
+    for (const queued of this.#queue) if (queued.background === null) rows += queued.rows.length;
+    return Math.min(rows, this.#backgroundSize.rows);
   }
 
   /** Ends each write of the batch, or returns it to the queue. */
@@ -225,13 +235,21 @@ export class Committer {
         for (const [queued, error] of plan.refused) this.#refuse(queued, error, snapshot);
         if (await this.#commit(plan)) return this.#requeue(plan.deferred);
         needsSnapshot = true;
-        open = this.#openOf(open);
+        open = this.#shed(this.#openOf(open));
       }
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
       if (error.code === "invalid_argument" && format.forgetOrder()) return this.#requeue(open);
       for (const queued of open) this.#fail(queued, error);
     }
+  }
+
+  /** Returns the background writes of an unconfirmed commit to the queue, since they may have made it too slow. */
+  #shed(writes: readonly QueuedWrite[]): QueuedWrite[] {
+    const isShed = (queued: QueuedWrite): boolean =>
+      queued.background !== null && queued.hadUnknownOutcome;
+    this.#requeue(writes.filter(isShed));
+    return writes.filter((queued) => !isShed(queued));
   }
 
   /** Ends a refused write, unless a condition has met a due key. The write is then judged again after the purge. */
@@ -275,7 +293,9 @@ export class Committer {
     this.#inFlight = writes;
     try {
       const timeoutMs = this.#commitTimeoutMs(accepted);
-      const outcome = await store.commit(commit, authority.fence, { timeoutMs });
+      const outcome = await this.#measure(accepted, () =>
+        store.commit(commit, authority.fence, { timeoutMs }),
+      );
       if (outcome.kind === "failed") this.#rejectFailed(accepted, outcome);
       if (outcome.kind !== "committed") return false;
       logClock.update(outcome.time);
@@ -293,6 +313,19 @@ export class Committer {
     } finally {
       this.#inFlight = [];
     }
+  }
+
+  /** Runs a commit, and adapts the share of background writes. The users' rows count as part of the latency. */
+  #measure(
+    writes: readonly QueuedWrite[],
+    commit: () => Promise<CommitOutcome>,
+  ): Promise<CommitOutcome> {
+    let rows = 0;
+    for (const queued of writes) if (queued.background !== null) rows += queued.rows.length;
+    if (rows === 0) return commit();
+    return this.#backgroundSize.measure(rows, commit, ({ kind }) =>
+      kind === "committed" ? rows : 0,
+    );
   }
 
   /**
@@ -440,7 +473,8 @@ class QueuedWrite implements Candidate, Expiring {
   hadUnknownOutcome = false;
   /** Whether the judge must not assume anything about this write. */
   needsSnapshot = false;
-  isBackground = false;
+  /** null: a user's write. */
+  background: BackgroundKind | null = null;
   isOver = false;
 
   constructor(

@@ -1,3 +1,4 @@
+import { AdaptiveBatchSize } from "../../concurrency/adaptive-batch-size.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { HeldLease } from "../../lease/lease.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
@@ -11,6 +12,7 @@ import {
   type Trim,
   type VersionHead,
 } from "../../store/ports.ts";
+import type { BackgroundKind } from "../commit/committer.ts";
 import type { StoredLogOptions } from "../options.ts";
 import type { Write } from "../write.ts";
 import { type DueKind, dueKey, type DueVersion, isSameVersion } from "./due-rows.ts";
@@ -28,7 +30,7 @@ export interface ExpiryOptions extends StoredLogOptions {
   /** Commits a write with the leader's token. Throws `conflict` if a condition does not hold. */
   readonly write: (write: Write) => Promise<number>;
   /** Like `write`, but yields to other writes. */
-  readonly writeInBackground: (write: Write) => Promise<number>;
+  readonly writeInBackground: (write: Write, kind: BackgroundKind) => Promise<number>;
 }
 
 /** Events since the node's start. */
@@ -56,6 +58,9 @@ export class ExpiryTerm {
   /** The term's background loops. */
   readonly loops: { readonly isBusy: boolean }[] = [];
   readonly #ended = new AbortController();
+  readonly #trimSize: AdaptiveBatchSize;
+  /** Number of unawaited purges that were committed. */
+  #purges = 0;
 
   constructor(
     readonly options: ExpiryOptions,
@@ -64,6 +69,7 @@ export class ExpiryTerm {
   ) {
     this.store = options.store;
     this.clock = options.runtime.clock;
+    this.#trimSize = new AdaptiveBatchSize(this.clock, TRIM_LIMIT);
     this.warner = new RateLimitedWarner(this.clock, options.logger);
     this.tombstoneKeepMs = Math.max(HOUR_MS, options.retention?.keepAgeMs ?? 0);
   }
@@ -100,8 +106,8 @@ export class ExpiryTerm {
     versions: readonly Version[],
     newest: ReadonlyMap<string, VersionHead>,
   ): Promise<ExpiryFailure<Version>[]> {
-    const { runtime, writeInBackground } = this.options;
-    const id = runtime.random.id();
+    const id = this.options.runtime.random.id();
+    const commit = (write: Write): Promise<number> => this.#commitInTurn(write);
     const replaced: Version[] = [];
     const failures: ExpiryFailure<Version>[] = [];
     const expire = async (version: Version) => {
@@ -109,7 +115,7 @@ export class ExpiryTerm {
       const head = newest.get(key);
       if (head === undefined || !isSameVersion(version, head)) return void replaced.push(version);
       try {
-        if (!(await this.#purge(kind, head, id, writeInBackground))) replaced.push(version);
+        if (!(await this.#purge(kind, head, id, commit))) replaced.push(version);
       } catch (error) {
         failures.push({ version, error });
       }
@@ -121,7 +127,24 @@ export class ExpiryTerm {
 
   /** Purges a key whose lifetime has ended, for a waiting call. Resolves to false if the key has a newer version. */
   purgeVersion(kind: "ttl" | "ephemeral", head: VersionHead): Promise<boolean> {
-    return this.#purge(kind, head, this.options.runtime.random.id(), this.options.write);
+    const { runtime, writeInBackground } = this.options;
+    return this.#purge(kind, head, runtime.random.id(), (write) =>
+      writeInBackground(write, "awaited"),
+    );
+  }
+
+  /** On a slow database a purge may time out in the queue. That is no failure while the purges before it advance. */
+  async #commitInTurn(write: Write): Promise<number> {
+    for (;;) {
+      const purges = this.#purges;
+      try {
+        const timestamp = await this.options.writeInBackground(write, "unawaited");
+        this.#purges++;
+        return timestamp;
+      } catch (error) {
+        if (!HedgerowError.is(error, "timeout") || this.#purges === purges) throw error;
+      }
+    }
   }
 
   async #purge(
@@ -214,9 +237,11 @@ export class ExpiryTerm {
     if (keys.length === 0) return 0;
     for (let total = 0; ;) {
       const startedAt = this.clock.now();
-      const deleted = await this.store.trim(keys, keep, TRIM_LIMIT, this.lease.fence);
+      const { rows } = this.#trimSize;
+      const trim = (): Promise<number> => this.store.trim(keys, keep, rows, this.lease.fence);
+      const deleted = await this.#trimSize.measure(rows, trim, (count) => count);
       total += deleted;
-      if (deleted < TRIM_LIMIT) return total;
+      if (deleted < rows) return total;
       await sleep(this.clock, Math.max(TRIM_PAUSE_MS, this.clock.now() - startedAt), this.signal);
     }
   }

@@ -148,13 +148,13 @@ test("background writes are queued first: a later put overtakes those beyond the
   expect(batches).toEqual([["a", "b"], ["c", "d", "e", "put"], ["f", "g"], ["h"]]);
 });
 
-test("eight commits in a row are slow: the next takes more background writes", async () => {
+test("eight commits in a row are slow: the next ones take more background writes", async () => {
   const { batches, putInBackground, pass, answer } = start();
   for (let i = 0; i < 200; i++) putInBackground(`${i}`);
   await pass(0);
-  for (const commitMs of [100, 100, 100, 5, 100, 100, 100, 100]) {
+  for (const commitMs of [100, 100, 100, 5, 100, 100, 100, 100, 100]) {
     await pass(commitMs);
     await answer();
   }
-  expect(batches.map(({ length }) => length)).toEqual([2, 2, 2, 2, 2, 2, 2, 2, 40]);
+  expect(batches.map(({ length }) => length)).toEqual([2, 2, 2, 2, 2, 2, 2, 2, 16, 40]);
 });

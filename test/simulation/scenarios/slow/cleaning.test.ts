@@ -112,9 +112,11 @@ describe.each([true, false])("the table has one order: %p", (hasTableOrder) => {
       story.pass(10);
       least.add(ids().length);
     }
-    // The cursor takes 200 versions at a time. Without it the store's limit of 250 applies.
+    // Rounds grow from 16. The cursor takes 200 versions at a time. Without it the store's limit of 250 applies.
     expect([...least]).toEqual(
-      hasTableOrder ? [1_001, 802, 602, 402, 202, 2, 1] : [1_001, 751, 501, 251, 1],
+      hasTableOrder
+        ? [1_001, 985, 921, 802, 602, 402, 202, 2, 1]
+        : [1_001, 985, 921, 671, 421, 171, 1],
     );
   });
 

@@ -7,7 +7,7 @@ import {
 } from "@bufbuild/protobuf";
 import { HedgerowError, isOutcomeUnknown, type LeaderHint } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
-import type { Address, PeerRoute, Peers, ServedCall } from "../rpc/port.ts";
+import type { Address, PeerCallOptions, PeerRoute, Peers, ServedCall } from "../rpc/port.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
@@ -96,7 +96,7 @@ export async function callNode<I extends DescMessage, O extends DescMessage>(
   address: Address,
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
-  call: ServedCall,
+  call: ServedCall & PeerCallOptions,
 ): Promise<MessageShape<O>> {
   if (address !== self) return await peers.unary(address, method, request, call);
   const route = routes().find((each) => each.method === method) as PeerRoute;

@@ -72,6 +72,14 @@ export function newMessage(
   };
 }
 
+/** Below the 50 ms after which a listener ends a client's call, and below the share that clients wait. */
+const REPLY_GRACE = { share: 0.1, maxMs: 40 };
+
+/** Milliseconds for which a sender waits past its timeout. Only the handler's node knows what took the time. */
+export function replyGraceMs(timeoutMs: number): number {
+  return Math.min(REPLY_GRACE.maxMs, REPLY_GRACE.share * timeoutMs);
+}
+
 /** Runs the application's handler for one kind of messages. If it throws or hangs, only its sender gets an error. */
 export class HandlerRunner {
   readonly #abandoned: AbandonedHandlers;

@@ -10,7 +10,13 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type * as api from "../api/messages.ts";
 import { GapReporter, type GapReporterOptions } from "./gap-reporter.ts";
-import { HandlerRunner, type Message, messageBytes, newMessage } from "./handler-runner.ts";
+import {
+  HandlerRunner,
+  type Message,
+  messageBytes,
+  newMessage,
+  replyGraceMs,
+} from "./handler-runner.ts";
 
 /** Default timeout of a broadcast, and minimum default timeout of `sendToLeader`, in milliseconds. */
 const BROADCAST_TIMEOUT_MS = 10_000;
@@ -140,10 +146,13 @@ export class Messaging {
   async #sendTo(message: Message, operation: Operation, repeats: number): Promise<Uint8Array> {
     using _ = operation;
     const rules = { repeats, attemptTimeoutMs: Infinity };
+    const graceMs = replyGraceMs(operation.timeoutMs);
     let attempt = 0;
     return await callLeader(operation, this.options, rules, async ({ address }, call) => {
       const sent = { ...this.#messageFor(address, message), attempt: ++attempt };
-      return this.#reply(await callNode(this.options, address, deliver, sent, call));
+      return this.#reply(
+        await callNode(this.options, address, deliver, sent, { ...call, graceMs }),
+      );
     });
   }
 

@@ -65,20 +65,22 @@ export class Call implements Expiring {
     private readonly reject: (error: HedgerowError) => void,
     /** Name of the call in errors. */
     private readonly name = target.desc.name,
+    /** See PeerCallOptions. */
+    private readonly graceMs = 0,
   ) {
-    this.deadline = callee.clock.now() + timeoutMs;
+    this.deadline = callee.clock.now() + timeoutMs + graceMs;
     target.traffic.started++;
     target.traffic.requestBytes += request.length;
     this.#unfollow = signal && onAbort(signal, () => this.#end(canceledError(this.#what, signal)));
   }
 
-  /** Whole milliseconds until the deadline. At least 1, since some servers read 0 as no timeout. */
+  /** Whole milliseconds that the other node has. At least 1, since some servers read 0 as no timeout. */
   get remainingMs(): number {
-    return Math.max(1, Math.ceil(this.deadline - this.callee.clock.now()));
+    return Math.max(1, Math.ceil(this.deadline - this.graceMs - this.callee.clock.now()));
   }
 
   get elapsedMs(): number {
-    return this.callee.clock.now() - (this.deadline - this.timeoutMs);
+    return this.callee.clock.now() - (this.deadline - this.graceMs - this.timeoutMs);
   }
 
   /** `check` may throw for the decoded reply. */

@@ -107,7 +107,7 @@ export class Network {
             const canceled = new HedgerowError("canceled", `${name}: canceled by the caller`);
             end(() => reject(given instanceof HedgerowError ? given : canceled));
           };
-          const timer = machine.schedule(timeoutMs, () =>
+          const timer = machine.schedule(timeoutMs + (options.graceMs ?? 0), () =>
             end(() => reject(new HedgerowError("timeout", `${name}: no reply from ${to}`))),
           );
           options.signal?.addEventListener("abort", abort, { once: true });

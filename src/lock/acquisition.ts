@@ -32,6 +32,8 @@ export interface AcquisitionOptions extends QueueRequest {
 export class Acquisition {
   /** Error of the last read of the row; null if the lock was simply held. */
   failure: HedgerowError | null = null;
+  /** Whether an attempt has ended without the lock. */
+  hasMissed = false;
   readonly #lease: Lease;
   readonly #result = Promise.withResolvers<HeldLock>();
   readonly held = this.#result.promise;
@@ -149,6 +151,7 @@ export class Acquisition {
   #onMiss(error: HedgerowError | null): void {
     this.#firstRead.resolve();
     this.failure = error;
+    this.hasMissed = true;
     if (!this.#isNotified || error !== null) return;
     this.#isNotified = false;
     // Reports to the leader that the lock is not free, which saves other waiters a read of the row.

@@ -56,6 +56,8 @@ const {
 } = ClaimService.method;
 
 const TRY_TIMEOUT_MS = 10_000;
+/** Reason of a wait that ends before its first attempt does. */
+const NO_RESPONSE = "the database or the leader has not responded yet";
 /** Milliseconds that a stopping node waits for the releases of abandoned locks. */
 const RELEASE_AT_STOP_MS = 2_000;
 /** Milliseconds that the release of all locks waits for its messages to waiters. The stop waits again at its end. */
@@ -276,7 +278,11 @@ export class Locks {
     using _ = turn instanceof Promise ? await turn : turn;
     // A caller that has waited at this node expects other waiters.
     const free =
-      turn instanceof Promise ? null : await this.#free.acquire(terms, operation, accept);
+      turn instanceof Promise
+        ? null
+        : await this.#free.acquire(terms, operation, accept).catch((error: unknown) => {
+            throw withReason(error, NO_RESPONSE, error);
+          });
     if (free !== null) return free;
     const contender = random.id();
     const acquisition = new Acquisition({
@@ -296,10 +302,9 @@ export class Locks {
       return await operation.race(acquisition.held);
     } catch (error) {
       this.#end(name, acquisition.abandon());
-      const { failure } = acquisition;
-      const holder = this.#held.has(name)
-        ? "this node holds the lock: release it first"
-        : "another caller holds the lock";
+      const { failure, hasMissed } = acquisition;
+      const other = hasMissed ? "another caller holds the lock" : NO_RESPONSE;
+      const holder = this.#held.has(name) ? "this node holds the lock: release it first" : other;
       throw withReason(error, failure?.message ?? holder, failure ?? error);
     } finally {
       this.#acquisitions.delete(name);

@@ -5,14 +5,22 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { type CalledMessage, type Caller, cycleOf } from "./callers.ts";
+import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 
 /** Maximum waiting messages of a node, for all keys together. */
 const MAX_WAITING = 10_000;
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
 const MAX_WAIT_SHARE = 0.9;
 
+/** The work of a turn. Only the steps of a key with a state wait for the database. */
+export type TurnStage = "handler" | "read" | "commit";
+
 /** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
-export type KeyTurn = HandlerGuard;
+export interface KeyTurn extends HandlerGuard {
+  readonly enterStage: (stage: TurnStage) => void;
+  /** The error in place of the message's timeout, if the database has caused that; else null. */
+  storeError(timeoutMs: number): HedgerowError | null;
+}
 
 interface Waiter extends Expiring {
   readonly message: CalledMessage;
@@ -25,6 +33,8 @@ interface KeyQueue {
   /** The message that has the turn. */
   readonly message: CalledMessage;
   readonly since: number;
+  stage: TurnStage;
+  stageSince: number;
   isStuck: boolean;
   /** In FIFO order; null until a message waits. */
   waiters: Set<Waiter> | null;
@@ -58,9 +68,10 @@ export class KeyQueues {
     const fail = (error: unknown) => {
       if (waiters.delete(waiter)) reject(error);
     };
-    const deadline = this.clock.now() + MAX_WAIT_SHARE * operation.remainingMs();
+    const timeoutMs = operation.remainingMs();
+    const deadline = this.clock.now() + MAX_WAIT_SHARE * timeoutMs;
     const expire = () => {
-      if (waiters.has(waiter)) fail(this.#lateError(message));
+      if (waiters.has(waiter)) fail(this.#lateError(message, timeoutMs));
     };
     const waiter: Waiter = { message, resolve, fail, deadline, expire };
     waiters.add(waiter);
@@ -94,10 +105,28 @@ export class KeyQueues {
   }
 
   #beginTurn(message: CalledMessage, waiters: Set<Waiter> | null): KeyTurn {
-    const queue: KeyQueue = { message, since: this.clock.now(), isStuck: false, waiters };
+    const since = this.clock.now();
+    const queue: KeyQueue = {
+      message,
+      since,
+      stage: "handler",
+      stageSince: since,
+      isStuck: false,
+      waiters,
+    };
     this.#queues.set(message.key, queue);
     return {
       release: () => this.#passTurn(queue),
+      enterStage: (stage) => {
+        queue.stage = stage;
+        queue.stageSince = this.clock.now();
+      },
+      storeError: (timeoutMs) => {
+        const problem = this.#storeProblem(queue, timeoutMs);
+        if (problem === null) return null;
+        const errorOf = queue.stage === "commit" ? lateCommitError : storeUnavailableError;
+        return errorOf(`sendToOwner: ${problem}`);
+      },
       markStuck: () => {
         queue.isStuck = true;
         const error = this.#stuckError(queue);
@@ -116,16 +145,35 @@ export class KeyQueues {
     next.resolve(this.#beginTurn(next.message, waiters));
   }
 
+  /** Describes the turn's wait for the database, if that has taken half of `timeoutMs`; else null. */
+  #storeProblem({ message, stage, stageSince }: KeyQueue, timeoutMs: number): string | null {
+    const ms = Math.round(this.clock.now() - stageSince);
+    if (stage === "handler" || ms < timeoutMs / 2) return null;
+    return `a ${stage} of key ${JSON.stringify(message.key)} has waited for the database for ${ms} ms`;
+  }
+
+  /** The error of a message behind a turn that waits for the database; else null. */
+  #blockedError(queue: KeyQueue, timeoutMs: number): HedgerowError | null {
+    const problem = this.#storeProblem(queue, timeoutMs);
+    if (problem === null) return null;
+    const restMs = Math.ceil((1 - MAX_WAIT_SHARE) * timeoutMs);
+    return storeUnavailableError(`sendToOwner: not started, ${problem}`, restMs);
+  }
+
   #stuckError(queue: KeyQueue): HedgerowError {
+    const blocked = this.#blockedError(queue, 0);
+    if (blocked !== null) return blocked;
     const problem = `${this.#describe(queue)}, although its sender has left`;
     const fix = "end the handler when its signal aborts, or restart its process";
     return new HedgerowError("handler_failed", `sendToOwner: not started, ${problem}: ${fix}`);
   }
 
-  #lateError(message: CalledMessage): HedgerowError {
+  #lateError(message: CalledMessage, timeoutMs: number): HedgerowError {
     const queue = this.#queues.get(message.key) as KeyQueue;
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0) return cycleError(cycle);
+    const blocked = this.#blockedError(queue, timeoutMs);
+    if (blocked !== null) return blocked;
     const problem = `not started in time, ${this.#describe(queue)}`;
     return new HedgerowError("timeout", `sendToOwner: ${problem}: give a longer timeout`);
   }

@@ -33,12 +33,21 @@ export class NodeSession {
   #latestId: string | null = null;
   #stopped = false;
   #losses = 0;
+  /** Error of the last renewal; null after a success. */
+  #failure: string | null = null;
 
   constructor(private readonly options: NodeSessionOptions) {}
 
   /** Number of times that the node lost its shards, since its session ended or was renewed too late. */
   get losses(): number {
     return this.#losses;
+  }
+
+  /** The reason why this node has no valid session, if that is the database; else null. */
+  get storeProblem(): string | null {
+    const { ownership, runtime } = this.options;
+    if (runtime.clock.now() < ownership.deadline) return null;
+    return this.#failure ?? (ownership.sessionId === null ? null : "no response");
   }
 
   /** Renews the session, and reads all others. The renewal starts after this call. Callers may share a renewal. */
@@ -97,13 +106,15 @@ export class NodeSession {
     let pauseMs = timing.retryMs;
     try {
       const sessions = await this.#heartbeat();
+      this.#failure = null;
       pauseMs = sessions === null ? 0 : sentAt + timing.renewEveryMs - runtime.clock.now();
       if (sessions !== null) onSessions(sessions);
     } catch (error) {
       if (this.#stopped) return; // `close` reports a store that fails
       if (HedgerowError.is(error, "wrong_cluster")) return onFatal(error);
+      this.#failure = messageOf(error);
       const level = isUnanswered(HedgerowError.from(error).code) ? "debug" : "warn";
-      logger[level]("cannot renew the session", { error: messageOf(error) });
+      logger[level]("cannot renew the session", { error: this.#failure });
     }
     if (this.#stopped) return;
     this.#timer = runtime.clock.schedule(Math.max(0, pauseMs), () => void this.refresh());

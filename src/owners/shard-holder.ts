@@ -1,4 +1,4 @@
-import { messageOf } from "../errors.ts";
+import { HedgerowError, messageOf } from "../errors.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions, Timer } from "../runtime/runtime.ts";
@@ -13,6 +13,7 @@ import {
 import type { ShardPlacement } from "./shard-placement.ts";
 import { Reachability } from "./reachability.ts";
 import { type ClaimEnd, WORK_GRACE_MS, ShardClaim } from "./shard-claim.ts";
+import { storeUnavailableError } from "./store-errors.ts";
 
 /** Milliseconds between checks for shards that this node should hold, but does not. */
 const CHECK_EVERY_MS = 1_000;
@@ -169,8 +170,18 @@ export class ShardHolder {
       const changed = this.changed();
       const claim = this.claim(shard);
       if (claim !== null || !this.isOwn(shard)) return claim;
-      await operation.race(changed);
+      await operation.race(changed).catch((error: unknown) => {
+        throw (HedgerowError.is(error, "timeout") && this.storeError(operation.what)) || error;
+      });
     }
+  }
+
+  /** The error for the call `what` while the database keeps this node from holding shards; else null. */
+  storeError(what: string, retryDelayMs = 0): HedgerowError | null {
+    const { storeProblem } = this.#session;
+    if (storeProblem === null) return null;
+    const problem = `${this.#self.address} cannot renew its lease on keys in the database (${storeProblem})`;
+    return storeUnavailableError(`${what}: ${problem}`, retryDelayMs);
   }
 
   /** Milliseconds until a claim expires without a renewal; 0 after the end of the claim. */

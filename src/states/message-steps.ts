@@ -34,8 +34,10 @@ export class MessageSteps {
     try {
       const cached = keys.cached(context);
       verdict = cached && (await this.#step(prefix, message, cached, arrivedAt));
-      for (let runs = cached === null ? 0 : 1; verdict === null && runs < MAX_RUNS; runs++)
+      for (let runs = cached === null ? 0 : 1; verdict === null && runs < MAX_RUNS; runs++) {
+        message.enterStage("read");
         verdict = await this.#step(prefix, message, await keys.load(context), -Infinity);
+      }
     } catch (error) {
       keys.forget(context.key);
       metrics.messages[endOf(error, sender)]++;
@@ -53,16 +55,19 @@ export class MessageSteps {
     since: number,
   ): Promise<Verdict | null> {
     const { clock, keys, metrics } = this.options;
-    const { context, maxReplyBytes } = message;
+    const { context, maxReplyBytes, enterStage } = message;
+    enterStage("handler");
     const outcome = await this.#callHandler(prefix, message, stored);
     let end: StepEnd;
     if (outcome instanceof HedgerowError) {
+      enterStage("read");
       const isCurrent = await keys.isCurrentAfter(context, stored, since);
       if (isCurrent && outcome.code !== "rejected") throw outcome;
       end = isCurrent ? "rejected" : "discarded";
     } else {
       checkBytes("reply", outcome.reply, maxReplyBytes);
       const change = keyChangeOf(context.key, stored, outcome, clock.wallMicros() / 1e3);
+      enterStage(change === null ? "read" : "commit");
       if (change !== null)
         end = (await keys.commit(context, stored, change)) ? "stored" : "discarded";
       else end = (await keys.isCurrentAfter(context, stored, since)) ? "unchanged" : "discarded";

@@ -20,6 +20,7 @@ import {
   SHARED_ADDRESS_FIX,
   sharedAddressProblem,
 } from "./network-problems.ts";
+import { PartitionDetector } from "./partition-detector.ts";
 import { SharedAddressDetector } from "./shared-address-detector.ts";
 import { YieldRequestLog } from "./yield-request-log.ts";
 import { countedAskers, mustYield, readYieldRequests } from "./yield-requests.ts";
@@ -51,6 +52,8 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
   readonly stayOutMs?: (() => number) | undefined;
   /** See `LeaseOptions.endGrant`. */
   readonly endGrant?: LeaseOptions["endGrant"];
+  /** See PartitionDetectorOptions. */
+  readonly onPartition: () => void;
   /** Called once when this node gains the lease, and once when it loses the lease. */
   readonly onLeaderChange: (leads: boolean) => void;
 }
@@ -69,6 +72,7 @@ export class Election {
   readonly directory: LeaderDirectory;
   readonly handover: LeaderHandover;
   readonly discovery: GoTermDiscovery;
+  readonly partitions: PartitionDetector;
   readonly #monitor: LeaderMonitor;
   readonly #sharedAddress: SharedAddressDetector;
   readonly #requestLog: YieldRequestLog;
@@ -119,6 +123,7 @@ export class Election {
       members: options.members,
       onNodeFound: options.onNodeFound,
     });
+    this.partitions = new PartitionDetector({ ...options, isLeader: () => this.isLeader });
     this.#sharedAddress = new SharedAddressDetector(self, runtime.clock, leaseTiming(leaseMs));
     this.#requestLog = new YieldRequestLog(runtime.clock, logger, leaseTiming(leaseMs));
     this.#monitor = new LeaderMonitor({
@@ -278,11 +283,13 @@ export class Election {
     const requests = await readYieldRequests(store, asked, leaseTiming(leaseMs), call);
     this.#isAskedToYield = requests.length > 0;
     this.#requestLog.update(this.isLeader ? requests : []);
+    if (this.isLeader) this.partitions.onRequests(requests);
     return mustYield(self, reached(), countedAskers(requests));
   }
 
   #onRow(row: LockRow): void {
     this.#monitor.onRow(row);
+    this.partitions.onRow(row);
     this.#sharedAddress.onRow(row);
     this.learnRow(row);
     this.#contactRowHolder(row);

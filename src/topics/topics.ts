@@ -97,6 +97,11 @@ export class Topics {
     if (followed !== null) outsideTraces(() => followed.onMembersChange());
   }
 
+  /** Called repeatedly while a running node is not a member, so no follower reads its ring. */
+  onPartition(): void {
+    this.#subscribers.reportGap("unreachable");
+  }
+
   /** Refuses further calls. See RingServer.close. The subscribers get messages until the shutdown. */
   close(): Promise<void> | null {
     return this.#server.close();

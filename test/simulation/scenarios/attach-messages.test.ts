@@ -39,6 +39,15 @@ test("a move aborts the signal of a handler that needs over half a second", () =
   expect(handlersDuringMove(1_200).toSorted()).toEqual(["former aborted", "next whole"]);
 });
 
+test("during a partition the processes on both sides get a gap every 5 s", () => {
+  const story = new AttachStory();
+  story.cluster.partition([story.leaderFirst()[1]], false);
+  story.pass(15_000);
+  const reports = story.cluster.nodes.map((node) => spyOn(relayOf(node), "reportGap"));
+  story.pass(10_000);
+  for (const reportGap of reports) expect(reportGap).toHaveBeenCalledTimes(2);
+});
+
 test.each([true, false])(
   "a member that joins is told of a gap only by a node that has broadcast: %p",
   (hasBroadcast) => {

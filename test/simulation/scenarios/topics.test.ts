@@ -239,9 +239,9 @@ describe("with a fault", () => {
       story.cluster.partition([c], false);
       story.until("the member is dropped", 20_000, () => a.core.members().length === 2);
       expect([seen[0], seen.at(-1)]).toEqual(["before", GAP]);
-      seen.length = 0;
       publish(c, "meanwhile");
       story.pass(waitMs);
+      seen.length = 0;
       story.cluster.network.healAll();
       story.pass(10_000);
       expect(seen).toEqual(expected);

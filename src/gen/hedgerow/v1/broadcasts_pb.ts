@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/broadcasts.proto.
  */
 export const file_hedgerow_v1_broadcasts: GenFile = /*@__PURE__*/
-  fileDesc("ChxoZWRnZXJvdy92MS9icm9hZGNhc3RzLnByb3RvEgtoZWRnZXJvdy52MSISChBSZXBvcnRHYXBSZXF1ZXN0IhMKEVJlcG9ydEdhcFJlc3BvbnNlMl4KEEJyb2FkY2FzdFNlcnZpY2USSgoJUmVwb3J0R2FwEh0uaGVkZ2Vyb3cudjEuUmVwb3J0R2FwUmVxdWVzdBoeLmhlZGdlcm93LnYxLlJlcG9ydEdhcFJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChxoZWRnZXJvdy92MS9icm9hZGNhc3RzLnByb3RvEgtoZWRnZXJvdy52MSISChBSZXBvcnRHYXBSZXF1ZXN0IhMKEVJlcG9ydEdhcFJlc3BvbnNlIhgKFlJlcG9ydFBhcnRpdGlvblJlcXVlc3QiGQoXUmVwb3J0UGFydGl0aW9uUmVzcG9uc2UyvAEKEEJyb2FkY2FzdFNlcnZpY2USSgoJUmVwb3J0R2FwEh0uaGVkZ2Vyb3cudjEuUmVwb3J0R2FwUmVxdWVzdBoeLmhlZGdlcm93LnYxLlJlcG9ydEdhcFJlc3BvbnNlElwKD1JlcG9ydFBhcnRpdGlvbhIjLmhlZGdlcm93LnYxLlJlcG9ydFBhcnRpdGlvblJlcXVlc3QaJC5oZWRnZXJvdy52MS5SZXBvcnRQYXJ0aXRpb25SZXNwb25zZWIGcHJvdG8z");
 
 /**
  * @generated from message hedgerow.v1.ReportGapRequest
@@ -41,6 +41,32 @@ export const ReportGapResponseSchema: GenMessage<ReportGapResponse> = /*@__PURE_
   messageDesc(file_hedgerow_v1_broadcasts, 1);
 
 /**
+ * @generated from message hedgerow.v1.ReportPartitionRequest
+ */
+export type ReportPartitionRequest = Message<"hedgerow.v1.ReportPartitionRequest"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportPartitionRequest.
+ * Use `create(ReportPartitionRequestSchema)` to create a new message.
+ */
+export const ReportPartitionRequestSchema: GenMessage<ReportPartitionRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_broadcasts, 2);
+
+/**
+ * @generated from message hedgerow.v1.ReportPartitionResponse
+ */
+export type ReportPartitionResponse = Message<"hedgerow.v1.ReportPartitionResponse"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportPartitionResponse.
+ * Use `create(ReportPartitionResponseSchema)` to create a new message.
+ */
+export const ReportPartitionResponseSchema: GenMessage<ReportPartitionResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_broadcasts, 3);
+
+/**
  * @generated from service hedgerow.v1.BroadcastService
  */
 export const BroadcastService: GenService<{
@@ -53,6 +79,16 @@ export const BroadcastService: GenService<{
     methodKind: "unary";
     input: typeof ReportGapRequestSchema;
     output: typeof ReportGapResponseSchema;
+  },
+  /**
+   * The leader notifies a member that a running node is cut off from it. That node's broadcasts and topics do not arrive.
+   *
+   * @generated from rpc hedgerow.v1.BroadcastService.ReportPartition
+   */
+  reportPartition: {
+    methodKind: "unary";
+    input: typeof ReportPartitionRequestSchema;
+    output: typeof ReportPartitionResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_broadcasts, 0);

@@ -37,6 +37,7 @@ const CLUSTER_NEEDS: readonly ToolName[] = [
   "postgres15",
 ];
 const CLIENT_NEEDS: readonly ToolName[] = ["go-programs", ...CLUSTER_NEEDS];
+const POD_NEEDS: readonly ToolName[] = ["kubernetes", "container-tools", "python-client"];
 
 // Files that only the long run has, by subject.
 const OUTSIDE_SUITES = inFolder(
@@ -266,7 +267,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       "test/unit/node/slow/released.test.ts",
     ],
     lanes: 3,
-    needs: CLIENT_NEEDS,
+    needs: [...POD_NEEDS, ...CLIENT_NEEDS],
     isLong: true,
   },
   interop: {
@@ -291,7 +292,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: KUBERNETES,
     lanes: 2,
     needs: [
-      "kubernetes",
+      ...POD_NEEDS,
       "kubectl-validate",
       "envoy",
       "buildah",
@@ -305,7 +306,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   pods: {
     files: [PODS],
     lanes: 1,
-    needs: ["kubernetes", "container-tools", "python-client", ...CLUSTER_NEEDS],
+    needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
     isTimed: true,
   },
   frameworks: { files: FRAMEWORKS, lanes: 2, needs: ["redis", "python-client", ...CLUSTER_NEEDS] },

@@ -326,6 +326,14 @@ export interface ScanOptions extends CallOptions {
   readonly isBackground?: boolean;
 }
 
+export interface ReadAfterOptions extends CallOptions {
+  /**
+   * The read ends with the version at which the values reach this many bytes. A store that escapes characters may count up to
+   * twice their UTF-8. Default: no limit.
+   */
+  readonly untilBytes?: number;
+}
+
 export const BACKGROUND: ScanOptions = { isBackground: true };
 
 /** Position of a version. A key's versions are ordered by (timestamp, id). */
@@ -438,7 +446,7 @@ export interface LogStore {
     key: string,
     after: LogCursor | null,
     limit: number,
-    options?: CallOptions,
+    options?: ReadAfterOptions,
   ): Promise<StoredEntry[]>;
   /** The first keys from a position on, at most `limit`, in the store's own order. */
   keys(start: KeyStart, limit: number, options?: ScanOptions): Promise<ListedKey[]>;

@@ -71,6 +71,26 @@ export function pageOf(rows: Iterable<StoredEntry>, size: PageSize): LogPage {
   return { entries: taken, more };
 }
 
+/** The first items, up to the one with which their bytes reach `untilBytes`. */
+export function takeUntilBytes<T>(
+  items: Iterable<T>,
+  bytesOf: (item: T) => number,
+  untilBytes = Infinity,
+): T[] {
+  const taken: T[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    taken.push(item);
+    bytes += bytesOf(item);
+    if (bytes >= untilBytes) break;
+  }
+  return taken;
+}
+
+export function valueBytes({ value }: StoredEntry): number {
+  return Buffer.byteLength(value);
+}
+
 /** Bytes of an entry in a message, without its texts. */
 export const ENTRY_OVERHEAD_BYTES = 32;
 

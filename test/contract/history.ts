@@ -52,6 +52,18 @@ export function historyContract(makeWorld: MakeWorld): void {
         expect(await idsAfter("nobody", null)).toEqual([]);
       });
 
+      test("with untilBytes, a read ends with the version that reaches them", async () => {
+        const values = ["", "ü".repeat(50), "x".repeat(SMALL_VALUE_BYTES + 1), "last"];
+        for (const [id, value] of values.entries())
+          await append(store().log, [entry("k", `${id}`, value)]);
+        const read = async (untilBytes: number): Promise<string[]> =>
+          (await other().log.readAfter("k", null, 32, { untilBytes })).map(({ value }) => value);
+        // Concurrent reads may share a statement.
+        expect(await Promise.all([100, 1, 100, 101, 1e8].map(read))).toEqual(
+          [2, 2, 2, 3, 4].map((count) => values.slice(0, count)),
+        );
+      });
+
       test("consecutive pages are the whole history, whatever their size", async () => {
         const written = Array.from({ length: 13 }, (_, n) => `id-${n}`);
         await putAll("k", written);

@@ -1,13 +1,17 @@
 import { MAX_BATCH_ENTRIES } from "../../limits.ts";
 import type { Entry, LogCursor, LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
+import { valueBytes } from "../../store/store-rules.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { readPurgeTombstones, sinceLastPurges } from "../read/hidden-versions.ts";
 import { BatchedRead, MIN_SHARED_READS } from "./batched-read.ts";
 import { ReadQueue } from "./read-queue.ts";
 import { READ_LIMITS, type ReadCaller, type SignalKind } from "./watch-target.ts";
 
-/** Maximum versions of one read. With the largest values that is 64 MiB. */
+/** Maximum versions of one read. */
 const PAGE_ENTRIES = 32;
+/** Bytes of values with which a read ends earlier. 32 of the largest would take 64 MiB. */
+const PAGE_BYTES = 256 * 1024;
+const PAGE_LIMITS = { ...READ_LIMITS, untilBytes: PAGE_BYTES } as const;
 /** Limits of the lookups without values. The store runs one while this node handles the other. */
 const HEAD_BATCHES = { pending: 2, size: MAX_BATCH_ENTRIES } as const;
 /** Limits of the lookups with values. */
@@ -74,8 +78,10 @@ export class WatchedKeyReader {
   }
 
   async #readVersionsAfter(key: string, after: LogCursor | null): Promise<VersionsAfter> {
-    const rows = await this.#store.readAfter(key, after, PAGE_ENTRIES, READ_LIMITS);
-    const last = rows[PAGE_ENTRIES - 1];
+    const rows = await this.#store.readAfter(key, after, PAGE_ENTRIES, PAGE_LIMITS);
+    const bytes = rows.reduce((sum, row) => sum + valueBytes(row), 0);
+    // The store may have counted each byte twice.
+    const last = 2 * bytes >= PAGE_BYTES ? rows.at(-1) : rows[PAGE_ENTRIES - 1];
     if (last === undefined) return { rows: sinceLastPurges(rows), more: false };
     const purge = (await readPurgeTombstones(this.#store, [key], READ_LIMITS)).get(key);
     const isAllHidden = purge !== undefined && purge.timestamp > last.timestamp;

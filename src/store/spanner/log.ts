@@ -12,7 +12,7 @@ import {
 import { checkKey, SPANNER_LIMITS } from "../../limits.ts";
 import type { LogAbilities, LogCursor, LogStore, ScanOptions, StoredEntry } from "../ports.ts";
 import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../small-values.ts";
-import { fillPage, type ReadRange, readRange } from "../store-rules.ts";
+import { fillPage, type ReadRange, readRange, takeUntilBytes } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { checkFence, commitRows } from "./log-writes.ts";
 import { ENTRY_COLUMNS, entryOf, NEWEST_ID, ENTRY_BYTES } from "./log-row.ts";
@@ -30,6 +30,14 @@ const ABILITIES: LogAbilities = {
 };
 /** Default timeout of a background read, in milliseconds. A scan that times out begins again, and may never end. */
 const BACKGROUND_TIMEOUT_MS = 600_000;
+
+const VALUE_COLUMN = ENTRY_COLUMNS.indexOf("value");
+
+/** The columns of an entry, with NULL for a value of more than `maxBytes`. */
+function columnsUpTo(maxBytes: number): string {
+  const small = `IF(BYTE_LENGTH(value) > ${maxBytes}, NULL, IFNULL(value, ''))`;
+  return ENTRY_COLUMNS.map((column) => (column === "value" ? small : column)).join(", ");
+}
 
 /** All queries ignore rows without a timestamp. */
 export function spannerLog(connection: Connection, tables: TableNames): LogStore {
@@ -75,14 +83,11 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   }
 
   async function readSmallNewest(snapshot: SnapshotReader, key: string): Promise<StoredEntry[]> {
-    const small = `IF(BYTE_LENGTH(value) > ${SMALL_VALUE_BYTES}, NULL, IFNULL(value, ''))`;
-    const columns = ENTRY_COLUMNS.map((column) => (column === "value" ? small : column));
     const rows = await snapshot.query(
-      versions(columns.join(", "), key, readRange(0), null),
+      versions(columnsUpTo(SMALL_VALUE_BYTES), key, readRange(0), null),
       "small",
     );
-    const at = ENTRY_COLUMNS.indexOf("value");
-    return rows.map((row) => ({ ...entryOf(row), value: row[at] ?? OMITTED_VALUE }));
+    return rows.map((row) => ({ ...entryOf(row), value: row[VALUE_COLUMN] ?? OMITTED_VALUE }));
   }
 
   /** Runs reads that may scan many rows. */
@@ -164,9 +169,16 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     async readAfter(key, after, limit, options = {}) {
       checkKey(key, SPANNER_LIMITS);
       checkCount(limit);
-      return connection.readOnly("read on", options, (snapshot) =>
-        readVersions(snapshot, key, { oldestFirst: true, count: limit }, after),
-      );
+      const { untilBytes = Number.MAX_SAFE_INTEGER } = options;
+      const oldest = (count: number): ReadRange => ({ oldestFirst: true, count });
+      const columns = `${columnsUpTo(Math.floor(untilBytes / limit))}, IFNULL(BYTE_LENGTH(value), 0)`;
+      // A statement cannot limit the sum of the values. So large ones need a second query, once their sizes are known.
+      return connection.readOnly("read on", options, async (snapshot) => {
+        const rows = await snapshot.query(versions(columns, key, oldest(limit), after), "large");
+        const taken = takeUntilBytes(rows, (row) => Number(row.at(-1)), untilBytes);
+        if (taken.every((row) => row[VALUE_COLUMN] !== null)) return taken.map(entryOf);
+        return readVersions(snapshot, key, oldest(taken.length), after);
+      });
     },
 
     async keys(start, limit, options = {}) {

@@ -13,7 +13,15 @@ import {
   type VersionHead,
 } from "../ports.ts";
 import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../small-values.ts";
-import { entryBytes, fillPage, LAST_MICROS, pageOf, readRange } from "../store-rules.ts";
+import {
+  entryBytes,
+  fillPage,
+  LAST_MICROS,
+  pageOf,
+  readRange,
+  takeUntilBytes,
+  valueBytes,
+} from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { endQuery, HAS_VALID_TIME } from "./log-rows.ts";
 
@@ -105,7 +113,9 @@ export function keyReads(
       checkKey(key);
       checkCount(limit);
       const start = after?.timestamp ?? 0; // timestamps are unique
-      return connection.read("read on", options, () => versionsAfter.all(key, start, limit));
+      return connection.read("read on", options, () =>
+        takeUntilBytes(versionsAfter.iterate(key, start, limit), valueBytes, options.untilBytes),
+      );
     },
   };
 }

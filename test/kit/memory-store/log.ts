@@ -22,7 +22,14 @@ import {
   type StoredEntry,
   type VersionHead,
 } from "../../../src/store/ports.ts";
-import { entryBytes, fillPage, pageOf, readRange } from "../../../src/store/store-rules.ts";
+import {
+  entryBytes,
+  fillPage,
+  pageOf,
+  readRange,
+  takeUntilBytes,
+  valueBytes,
+} from "../../../src/store/store-rules.ts";
 import { checkFenceToken, type Run } from "./store.ts";
 import type { MemoryTables } from "./tables.ts";
 
@@ -104,7 +111,7 @@ export function memoryLog(run: Run): LogStore {
         checkKey(key);
         checkCount(limit);
         const later = tables.versions(key).filter((row) => !after || compare(row, after) > 0);
-        return later.slice(0, limit);
+        return takeUntilBytes(later.slice(0, limit), valueBytes, options.untilBytes);
       }),
     keys: (start, limit, options = {}) =>
       run("list keys", options, (tables) => {

@@ -14,6 +14,8 @@ export interface LaterVersionsRead {
   readonly hash: string;
   readonly after: number;
   readonly limit: number;
+  /** See `ReadAfterOptions`. */
+  readonly untilBytes: number;
 }
 
 interface WaitingCall {
@@ -21,26 +23,36 @@ interface WaitingCall {
   readonly call: SharedCall<Version[]>;
 }
 
+/** Adds to each version the bytes of the values before it. */
+function withBytesBefore(selectVersions: string): string {
+  return `SELECT *, sum(octet_length(value)) OVER (ORDER BY timestamp) - octet_length(value) AS bytes_before
+    FROM (${selectVersions}) AS later`;
+}
+
 /** Reads the versions of keys after their positions. Calls that come while others are pending share a statement. */
 export class LaterVersionsReader {
   readonly #batcher: TurnBatcher<WaitingCall>;
+  readonly #singleStatement: string;
   readonly #sharedStatement: string;
   #pendingCalls = 0;
 
-  /** `singleStatement` has the parameters hash, limit and timestamp. */
+  /** `selectLater` has the parameters hash, limit and timestamp. */
   constructor(
     private readonly lane: ConnectionLane,
     tables: Tables,
-    private readonly singleStatement: string,
+    selectLater: string,
   ) {
     this.#batcher = new TurnBatcher(lane.runtime.clock, BATCHES, (calls) => this.#readAll(calls));
+    this.#singleStatement = `SELECT key, id, value, leader, timestamp FROM (${withBytesBefore(selectLater)}) AS v
+      WHERE bytes_before < $4::bigint ORDER BY timestamp`;
+    const selectAsked = `SELECT * FROM ${tables.log} AS l WHERE l.hash = asked.hash AND l.timestamp > asked.after
+      ORDER BY l.timestamp LIMIT asked.count`;
     // Large values are left out, since many of them would make all calls wait. `octet_length` does not read them.
     this.#sharedStatement = `SELECT n::int, key, id, leader, timestamp,
         CASE WHEN octet_length(value) <= ${SMALL_VALUE_BYTES} THEN value END AS value
-      FROM unnest($1::uuid[], $2::bigint[], $3::bigint[]) WITH ORDINALITY AS asked (hash, after, count, n),
-        LATERAL (SELECT * FROM ${tables.log} AS l WHERE l.hash = asked.hash AND l.timestamp > asked.after
-          ORDER BY l.timestamp LIMIT asked.count) AS v
-      ORDER BY n, timestamp`;
+      FROM unnest($1::uuid[], $2::bigint[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS asked (hash, after, count, bytes, n),
+        LATERAL (${withBytesBefore(selectAsked)}) AS v
+      WHERE bytes_before < asked.bytes ORDER BY n, timestamp`;
   }
 
   /** The versions, oldest first. */
@@ -58,8 +70,16 @@ export class LaterVersionsReader {
     }
   }
 
-  #readOne({ hash, after, limit }: LaterVersionsRead, options: CallOptions): Promise<Version[]> {
-    return this.lane.read<Version>("read on", options, this.singleStatement, [hash, limit, after]);
+  #readOne(
+    { hash, after, limit, untilBytes }: LaterVersionsRead,
+    options: CallOptions,
+  ): Promise<Version[]> {
+    return this.lane.read<Version>("read on", options, this.#singleStatement, [
+      hash,
+      limit,
+      after,
+      untilBytes,
+    ]);
   }
 
   async #readAll(calls: readonly WaitingCall[]): Promise<void> {
@@ -69,6 +89,7 @@ export class LaterVersionsReader {
       calls.map(({ read }) => read.hash),
       calls.map(({ read }) => read.after),
       calls.map(({ read }) => read.limit),
+      calls.map(({ read }) => read.untilBytes),
     ];
     try {
       type Row = Version & { readonly n: number };

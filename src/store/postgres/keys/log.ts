@@ -119,7 +119,8 @@ export function postgresLog(
     async readAfter(key, after, limit, options = {}) {
       checkKey(key);
       checkCount(limit);
-      const read = { hash: keyHash(key), after: after?.timestamp ?? 0, limit };
+      const { untilBytes = MAX_COUNT } = options;
+      const read = { hash: keyHash(key), after: after?.timestamp ?? 0, limit, untilBytes };
       return (await laterReader.read(read, options)).map(entryOf);
     },
 

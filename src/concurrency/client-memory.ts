@@ -94,6 +94,12 @@ export class ClientMemory {
     }
   }
 
+  /** Takes positive bytes, and releases negative bytes. */
+  change(use: MemoryUse, bytes: number): void {
+    if (bytes < 0) this.release(use, -bytes);
+    else this.take(use, bytes);
+  }
+
   /** Waiters are called once, in FIFO order, and before other work can take the released bytes. */
   addWaiter(waiter: MemoryWaiter): void {
     this.#waiters.add(waiter);

@@ -7,7 +7,7 @@ import { callBytesFor } from "../rpc/limits.ts";
 import type { Isolation } from "../peers/isolation.ts";
 import { connectPeers } from "../peers/peer-clients.ts";
 import { Operation } from "../runtime/operation.ts";
-import { processLimits } from "../runtime/process-limits.ts";
+import { containerMemoryBytes, processLimits } from "../runtime/process-limits.ts";
 import type { CallOptions, Clock, Runtime } from "../runtime/runtime.ts";
 import { systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
@@ -201,6 +201,7 @@ async function startParts(
     resolve: network === undefined ? resolveAll : undefined,
     scratch: systemScratch(checked.spill.folder),
     limits: processLimits,
+    containerBytes: containerMemoryBytes(),
     createAttachServer: checked.createAttachServer,
   });
   const { route } = checked;

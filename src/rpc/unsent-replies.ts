@@ -197,9 +197,7 @@ export class UnsentReplies {
     }
     this.#reserved += reserved;
     this.#unsent += unsent;
-    const bytes = reserved + unsent;
-    if (bytes > 0) this.memory?.take("responses", bytes);
-    else this.memory?.release("responses", -bytes);
+    this.memory?.change("responses", reserved + unsent);
   }
 
   /** Admits one call per connection in turn, so a connection with many calls does not block others. */

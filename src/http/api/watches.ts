@@ -13,11 +13,14 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { PAGE_SIZE } from "../../keys/read/page.ts";
 import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
+import { PAGE_METER } from "../../keys/watch/page-meter.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import { UncachedIterator } from "../../runtime/uncached-iterator.ts";
 import { entryBytes, fillPage } from "../../store/store-rules.ts";
 import { watchedToWire } from "./watched-entries.ts";
+import type { CallMeter } from "../memory/call-meters.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 
 /** Interval of heartbeats in milliseconds. Proxies end quiet requests by default, some after only 15 s. */
@@ -25,17 +28,24 @@ export const HEARTBEAT_MS = 8_000;
 /** Interval of heartbeats in a `timed` stream, whose client counts silence as lag. */
 export const TIMED_HEARTBEAT_MS = 2_000;
 
+type MeteredContext = HandlerContext & { readonly meter?: CallMeter | undefined };
+
 /** Yields the versions of a key. */
 export function watchLog(
   node: HedgerowNode,
   clock: Clock,
   { key, fromId, heartbeats }: WatchLogRequest,
-  { signal }: HandlerContext,
+  { signal, meter }: MeteredContext,
 ): AsyncIterable<MessageInitShape<typeof WatchLogResponseSchema>> {
-  // The clients of all releases set both fields, and resume. Other callers may not.
-  const options = { fromId, signal, [IS_MOVABLE]: heartbeats && fromId !== undefined };
+  const options = {
+    fromId,
+    signal,
+    [PAGE_METER]: meter?.createWatchMeter(),
+    // The clients of all releases set both fields, and resume. Other callers may not.
+    [IS_MOVABLE]: heartbeats && fromId !== undefined,
+  };
   async function* versions() {
-    for await (const entry of node.watch(key, options)) {
+    for await (const entry of new UncachedIterator(node.watch(key, options))) {
       yield { entry: watchedToWire([entry])[0] };
     }
     throwIfEnded(signal);
@@ -92,13 +102,14 @@ export function watchPrefix(
   node: HedgerowNode,
   clock: Clock,
   { prefix, cursor: from, heartbeats, timed }: WatchPrefixRequest,
-  { signal }: HandlerContext,
+  { signal, meter }: MeteredContext,
 ): AsyncIterable<PrefixResponse> {
   const responses = new PrefixResponses(from);
   const heartbeat = () => responses.heartbeat;
+  const pages = meter?.createWatchMeter();
+  const options = { prefix, cursor: from || undefined, signal, [PAGE_METER]: pages };
   async function* batches(): AsyncGenerator<PrefixResponse> {
-    const watch = node.watch({ prefix, cursor: from === "" ? undefined : from, signal });
-    for await (const batch of watch) {
+    for await (const batch of new UncachedIterator(node.watch(options))) {
       responses.begin(batch);
       while (responses.hasNext) yield responses.takeNext();
     }
@@ -106,8 +117,10 @@ export function watchPrefix(
   }
   async function* timedBatches() {
     const began = clock.now();
-    for await (const batch of withHeartbeats(clock, batches(), heartbeat, TIMED_HEARTBEAT_MS))
+    for await (const batch of withHeartbeats(clock, batches(), heartbeat, TIMED_HEARTBEAT_MS)) {
+      if (pages?.isPaused === true) continue; // a heartbeat would hide the lag of a mirror
       yield { ...batch, elapsed: durationFromMs(Math.floor(clock.now() - began)) };
+    }
   }
   if (timed) return timedBatches();
   return heartbeats ? withHeartbeats(clock, batches(), heartbeat) : batches();

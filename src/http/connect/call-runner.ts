@@ -10,6 +10,8 @@ import type { EventLoopBudget } from "../../concurrency/event-loop-budget.ts";
 
 type Reply = MessageInitShape<DescMessage>;
 
+const NO_REPLY: IteratorResult<Reply> = { done: true, value: undefined };
+
 /** Sends the replies of a call. */
 export interface ReplySink {
   /** Resolves when replies can be added, or the reader has left. */
@@ -39,6 +41,8 @@ export class CallRunner {
   readonly started: Promise<void>;
   readonly #begin: () => void;
   #replies: AsyncIterator<Reply> | null = null;
+  /** The reply that is sent next. A local variable would keep a sent reply in memory while the stream is idle. */
+  #next: IteratorResult<Reply> = NO_REPLY;
   #left = false;
 
   constructor(private readonly call: RunningCall) {
@@ -53,10 +57,7 @@ export class CallRunner {
     try {
       const replies = repliesOf(this.call)[Symbol.asyncIterator]();
       this.#replies = replies;
-      const first = await replies.next();
-      this.#begin();
-      await sink.opened;
-      await this.#pass(first, replies, sink);
+      await this.#pass(replies, sink);
       context.end();
       return undefined;
     } catch (error) {
@@ -69,22 +70,25 @@ export class CallRunner {
   }
 
   /** Sends replies that are available at once together. */
-  async #pass(first: IteratorResult<Reply>, replies: AsyncIterator<Reply>, sink: ReplySink) {
+  async #pass(replies: AsyncIterator<Reply>, sink: ReplySink) {
     const { budget } = this.call;
-    let next = first;
-    while (next.done !== true && !this.#left) {
-      const hasCapacity = sink.add(next.value);
+    this.#next = await replies.next();
+    this.#begin();
+    await sink.opened;
+    while (this.#next.done !== true && !this.#left) {
+      const hasCapacity = sink.add(this.#next.value);
+      this.#next = NO_REPLY;
       const turn = budget.waitIfSpent();
       if (hasCapacity && turn === undefined) {
         const coming = replies.next();
         const ready = readyValue(coming);
         const full = ready === null ? sink.flush() : undefined;
-        next = ready ?? (await coming);
+        this.#next = ready ?? (await coming);
         if (full !== undefined) await full;
       } else {
         await sink.flush();
         await turn;
-        if (!this.#left) next = await replies.next();
+        if (!this.#left) this.#next = await replies.next();
       }
     }
   }
@@ -125,13 +129,14 @@ function repliesToOne(
   call: RunningCall,
 ): AsyncIterable<Reply> {
   let replies: AsyncIterator<Reply> | null = null;
-  const first = onlyRequest(call).then((request) => {
+  // Does not resolve to the first reply, which would then stay in memory until the stream ends.
+  const started = onlyRequest(call).then((request) => {
     replies = impl(request, call.context)[Symbol.asyncIterator]();
-    return replies.next();
+    return replies;
   });
   const iterator: AsyncIterator<Reply> = {
-    next: () => replies?.next() ?? first,
-    return: () => first.then(() => replies?.return?.() ?? { done: true, value: undefined }),
+    next: () => replies?.next() ?? started.then((opened) => opened.next()),
+    return: () => started.then((opened) => opened.return?.() ?? NO_REPLY),
   };
   return { [Symbol.asyncIterator]: () => iterator };
 }

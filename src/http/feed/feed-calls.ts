@@ -28,11 +28,17 @@ export class FeedCalls {
     node: Pick<HedgerowNode, "watch">,
     clock: Clock,
     private readonly limits: ClientLimits,
-    { feeds: directory, topics, logger }: Pick<ClientParts, "feeds" | "topics" | "logger">,
+    {
+      feeds: directory,
+      topics,
+      logger,
+      clientMemory: memory,
+    }: Pick<ClientParts, "clientMemory" | "feeds" | "topics" | "logger">,
   ) {
-    const shared = { limits: new ItemLimits(limits.maxStreams), pacer: new FeedPacer(clock) };
     this.#parts = {
-      ...shared,
+      limits: new ItemLimits(limits.maxStreams, memory),
+      pacer: new FeedPacer(clock),
+      memory,
       allStreams: { unsentBytes: 0 },
       node,
       clock,
@@ -63,9 +69,9 @@ export class FeedCalls {
     { signal }: HandlerContext,
   ): AsyncIterable<MessageInitShape<typeof SubscribeResponseSchema>> {
     checkOpen(signal);
-    const { clock, topics, allStreams } = this.#parts;
+    const { clock, topics, allStreams, memory } = this.#parts;
     const queue = new ResponseQueue(clock);
-    const group = new TopicGroup(topic, { topics, allStreams, queue, unsentBytes: 0 });
+    const group = new TopicGroup(topic, { topics, allStreams, memory, queue, unsentBytes: 0 });
     group.add(1);
     group.start();
     const end = () => {

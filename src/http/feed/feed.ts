@@ -1,4 +1,5 @@
 import type { HedgerowNode } from "../../api/node.ts";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { ChangeFeedRequest, FeedItem } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { isLastingOutage } from "../../keys/watch/lasting-outage.ts";
@@ -6,6 +7,7 @@ import type { FeedDirectory, ItemCounts, ListedFeed } from "../../node/feed-dire
 import type { Logger } from "../../observe/logger.ts";
 import { handlerError } from "../../rpc/errors.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import { PageBudget } from "../memory/page-budget.ts";
 import { isStop } from "../stream-terminator.ts";
 import { failureResponse, FeedNotices } from "./feed-notices.ts";
 import type { FeedPacer, PacedWork } from "./feed-pacer.ts";
@@ -13,7 +15,6 @@ import type { ItemGroup } from "./item-group.ts";
 import type { ItemLimits } from "./item-limits.ts";
 import { ResponseQueue } from "./response-queue.ts";
 import { TopicGroup, type TopicStream } from "./topic-group.ts";
-import { WatchBudget } from "./watch-budget.ts";
 import { KeyGroup, PrefixGroup, WatchGroup, type WatchHost } from "./watch-groups.ts";
 
 /** Maximum items that one request adds, and that it removes. A change runs without a pause, in about a millisecond. */
@@ -34,6 +35,7 @@ export interface FeedParts {
   readonly allStreams: TopicStream["allStreams"];
   readonly directory: FeedDirectory;
   readonly limits: ItemLimits;
+  readonly memory: ClientMemory;
   readonly pacer: FeedPacer;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -62,7 +64,7 @@ export function checkChange({ add, remove }: Change): void {
 
 /**
  * One stream with many watches and subscriptions of a client. Each item belongs to an `ItemGroup`, which puts its responses
- * into the `ResponseQueue`. A change takes effect at once, but the `FeedPacer` starts, resumes and releases the groups.
+ * into the `ResponseQueue`. A change takes effect at once, but the `FeedPacer` starts and releases the groups.
  */
 export class Feed implements ListedFeed, PacedWork {
   readonly responses: ResponseQueue;
@@ -85,19 +87,20 @@ export class Feed implements ListedFeed, PacedWork {
     private readonly parts: FeedParts,
     { client, token, signal }: FeedCaller,
   ) {
-    const { node, topics, allStreams, clock, directory } = parts;
+    const { node, topics, allStreams, clock, directory, memory } = parts;
     this.token = token;
     this.#client = client;
     this.#id = directory.add(this);
     this.#notices = new FeedNotices(this.#id);
     const queue = new ResponseQueue(clock, this.#notices);
     this.responses = queue;
-    this.#topicStream = { topics, allStreams, queue, unsentBytes: 0 };
+    this.#topicStream = { topics, allStreams, memory, queue, unsentBytes: 0 };
     this.#watchHost = {
       node,
       clock,
       queue,
-      budget: new WatchBudget(clock, () => parts.pacer.run(this)),
+      memory,
+      pages: new PageBudget(memory),
       beganAt: clock.now(),
       onSamePosition: (from, into) => {
         this.#moveItems(from, into);
@@ -143,7 +146,6 @@ export class Feed implements ListedFeed, PacedWork {
       steps++;
       this.#start(group);
     }
-    while (steps < maxSteps && this.#resumeNext()) steps++;
     return steps;
   }
 
@@ -199,18 +201,6 @@ export class Feed implements ListedFeed, PacedWork {
       this.#fail(group, error);
     }
     this.#toStart.delete(group); // not earlier: a group that fails to start needs no release
-  }
-
-  /** Returns false if no paused group may resume. */
-  #resumeNext(): boolean {
-    const group = this.#watchHost.budget.takeResumable();
-    if (group === null) return false;
-    try {
-      group.resume();
-    } catch (error) {
-      this.#fail(group, error);
-    }
-    return true;
   }
 
   #remove(id: number): void {

@@ -1,3 +1,4 @@
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { HedgerowError } from "../../errors.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 
@@ -9,6 +10,8 @@ export const ITEMS_PER_STREAM = 16;
 /** Clients at their limit that fill a node. The limit of watched names may be reached earlier. */
 export const FULL_CLIENTS_PER_NODE = 4;
 
+/** Memory of an item, without its group. */
+const ITEM_BYTES = 128;
 const SETTING = "maxStreams (--max-streams)";
 
 /** Limits the items of all feeds, for each client and for the node. */
@@ -20,7 +23,10 @@ export class ItemLimits {
   readonly #ofClients = new Map<string, number>();
   #ofNode = 0;
 
-  constructor(maxStreams: number) {
+  constructor(
+    maxStreams: number,
+    private readonly memory: ClientMemory,
+  ) {
     this.#maxOfClient = ITEMS_PER_STREAM * maxStreams;
     // A low limit for each client says nothing about the number of clients.
     const streams = Math.max(maxStreams, DEFAULT_LIMITS.maxStreams);
@@ -34,6 +40,8 @@ export class ItemLimits {
     const count = this.#ofClients.get(client) ?? 0;
     if (count >= this.#maxOfClient) return this.#clientError;
     if (this.#ofNode >= this.#maxOfNode) return this.#nodeError;
+    if (!this.memory.hasCapacity("watches")) return this.memory.refusalError();
+    this.memory.take("watches", ITEM_BYTES);
     this.#ofClients.set(client, count + 1);
     this.#ofNode++;
     return null;
@@ -44,6 +52,7 @@ export class ItemLimits {
     if (left > 0) this.#ofClients.set(client, left);
     else this.#ofClients.delete(client);
     this.#ofNode -= items;
+    this.memory.release("watches", items * ITEM_BYTES);
   }
 }
 

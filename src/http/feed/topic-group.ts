@@ -1,3 +1,4 @@
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { queuedBytes, type TopicDelivery } from "../../topics/subscribers.ts";
 import type { Topics } from "../../topics/topics.ts";
 import type { ItemGroup } from "./item-group.ts";
@@ -11,12 +12,15 @@ export const MAX_NODE_TOPIC_BYTES = 256 * 1024 * 1024;
 export const SLOW_STREAM_BYTES = 256 * 1024;
 /** Bytes up to which deliveries share a response, as the protocol says. */
 const MAX_RESPONSE_BYTES = 1024 * 1024;
+/** Memory of an idle subscription, without its topic's name. */
+const SUBSCRIPTION_BYTES = 1024;
 
 /** The state that the subscriptions of one stream share. */
 export interface TopicStream {
   readonly topics: Pick<Topics, "subscribe" | "stats">;
   /** The sum of `unsentBytes` for the node. */
   readonly allStreams: { unsentBytes: number };
+  readonly memory: ClientMemory;
   readonly queue: ResponseQueue;
   /** Bytes of the messages that wait for the client. */
   unsentBytes: number;
@@ -56,6 +60,7 @@ export class TopicGroup implements ItemGroup {
 
   start(): void {
     this.#unsubscribe = this.stream.topics.subscribe(this.topic, (each) => this.#receive(each));
+    this.stream.memory.take("watches", SUBSCRIPTION_BYTES + this.topic.length);
   }
 
   /** Takes no more messages, but sends those that wait. */
@@ -70,7 +75,9 @@ export class TopicGroup implements ItemGroup {
   }
 
   release(): void {
-    this.#unsubscribe?.();
+    if (this.#unsubscribe === null) return;
+    this.#unsubscribe();
+    this.stream.memory.release("watches", SUBSCRIPTION_BYTES + this.topic.length);
   }
 
   takeResponse(): FeedResponse {
@@ -113,14 +120,19 @@ export class TopicGroup implements ItemGroup {
   }
 
   #exceedsLimit(bytes: number): boolean {
-    const { unsentBytes, allStreams } = this.stream;
+    const { unsentBytes, allStreams, memory } = this.stream;
     if (unsentBytes + bytes > MAX_UNSENT_TOPIC_BYTES) return true;
-    return unsentBytes > SLOW_STREAM_BYTES && allStreams.unsentBytes + bytes > MAX_NODE_TOPIC_BYTES;
+    if (unsentBytes <= SLOW_STREAM_BYTES) return false;
+    if (!memory.hasCapacity("responses")) memory.reportShortage();
+    return (
+      unsentBytes > memory.streamBytes || allStreams.unsentBytes + bytes > MAX_NODE_TOPIC_BYTES
+    );
   }
 
   #count(bytes: number): void {
     this.stream.unsentBytes += bytes;
     this.stream.allStreams.unsentBytes += bytes;
+    this.stream.memory.change("responses", bytes);
   }
 
   /** Adds to the last response if possible. A gap cannot follow messages within a response. */

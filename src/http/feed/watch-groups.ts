@@ -2,38 +2,31 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { LogEntry } from "../../api/keys.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { WatchBatch } from "../../api/watches.ts";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { WatchLogRequest, WatchPrefixRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
+import { PAGE_METER } from "../../keys/watch/page-meter.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { NO_APPEND_ID } from "../../store/ports.ts";
 import { hasSameEntries, watchedToWire } from "../api/watched-entries.ts";
 import { HEARTBEAT_MS, PrefixResponses, TIMED_HEARTBEAT_MS } from "../api/watches.ts";
 import { hasSameFields } from "../connect/last-encoded.ts";
+import { type PageBudget, WatchMeter } from "../memory/page-budget.ts";
 import type { ItemGroup } from "./item-group.ts";
 import type { FeedResponse, ResponseQueue } from "./response-queue.ts";
-import { BudgetShare, type WatchBudget } from "./watch-budget.ts";
 
-/** Versions that a key's watch reads at once. The feed sees only the first, and assumes its size for all. */
-export const VERSIONS_PER_PAGE = 32;
-
-const NO_POSITION = new HedgerowError(
-  "overloaded",
-  "the feed is full, and a watch without from_id cannot wait: read the feed faster, or give from_id",
-);
-const POSITION_DELETED = new HedgerowError(
-  "unavailable",
-  "the watch's last version was deleted while the feed was full: start the watch again",
-);
-
-type PausableGroup = ItemGroup & Pick<WatchGroup<unknown>, "share" | "resume">;
+/** Memory of an idle watch with a small page, without its key or prefix. */
+const KEY_WATCH_BYTES = 4 * 1024;
+const PREFIX_WATCH_BYTES = 5 * 1024;
 
 /** The feed of a group of watches. */
 export interface WatchHost {
   readonly node: Pick<HedgerowNode, "watch">;
   readonly clock: Clock;
   readonly queue: ResponseQueue;
-  readonly budget: WatchBudget<PausableGroup>;
+  readonly memory: ClientMemory;
+  readonly pages: PageBudget;
   /** Start of the feed, from which `elapsed` counts. */
   readonly beganAt: number;
   /** Called when the items of `from` have reached the position of `into`. */
@@ -43,22 +36,27 @@ export interface WatchHost {
 
 /**
  * Items at the same position, which share one watch of the node. The group asks for the watch's next element when the feed
- * has taken the last, so a client that does not read stops its watches. If the `WatchBudget` refuses an element, the group
- * drops it and ends its watch. `resume` opens a new watch after the last element that was sent.
+ * has taken the last, so a client that does not read stops its watches.
  *
  * Watchers that share a read get their elements one after another. A group whose element equals that of the group before it
  * in the queue is at that group's position, and gets the same elements from then on. So it joins that group for good.
  */
 export abstract class WatchGroup<Element> implements ItemGroup {
   readonly ids = new Set<number>();
-  readonly share = new BudgetShare();
+  protected readonly meter: WatchMeter;
   /** The element that is queued, until the feed takes its first response. */
   protected element: Element | null = null;
   #watch: AsyncIterator<Element> | null = null;
-  /** "paused" lasts until the first element of the new watch. */
-  #state: "running" | "paused" | "closed" = "running";
+  #isClosed = false;
 
-  constructor(protected readonly host: WatchHost) {}
+  /** The group counts `bytes` until it is closed. */
+  constructor(
+    protected readonly host: WatchHost,
+    private readonly bytes: number,
+  ) {
+    this.meter = new WatchMeter(host.pages);
+    host.memory.take("watches", bytes);
+  }
 
   /** Items that have no watch of their own. */
   get sharingItems(): number {
@@ -66,18 +64,13 @@ export abstract class WatchGroup<Element> implements ItemGroup {
   }
 
   start(): void {
-    this.resume();
-  }
-
-  /** Opens the watch at the group's position. Throws the error with which the items end. */
-  resume(): void {
     this.#watch = this.openWatch();
-    this.#readNext();
+    this.readNext();
   }
 
   close(): void {
-    this.#state = "closed";
-    this.host.budget.remove(this);
+    this.#isClosed = true;
+    this.host.memory.release("watches", this.bytes);
     this.element = null;
     this.host.queue.delete(this);
   }
@@ -91,16 +84,6 @@ export abstract class WatchGroup<Element> implements ItemGroup {
 
   protected abstract openWatch(): AsyncIterator<Element>;
 
-  /** Whether a new watch would continue exactly after the last element that was sent. */
-  protected abstract get hasPosition(): boolean;
-
-  /** The memory that the watch holds while this element waits. */
-  protected abstract bytesOf(element: Element): number;
-
-  protected get isPaused(): boolean {
-    return this.#state === "paused";
-  }
-
   /** Whether the queued element of `other` leads to the same response and position as this element of this group. */
   protected abstract isQueuedBy(other: unknown, element: Element): other is ItemGroup;
 
@@ -109,76 +92,47 @@ export abstract class WatchGroup<Element> implements ItemGroup {
     this.host.queue.add(this);
   }
 
-  /** Called when the feed has taken the element's last response. */
-  protected finishElement(): void {
-    this.host.budget.markSent(this);
-    this.#readNext();
-  }
-
-  #readNext(): void {
+  /** Called at the start, and when the feed has taken the element's last response. */
+  protected readNext(): void {
     this.#watch?.next().then(this.#onElement, this.#onError);
   }
 
   readonly #onElement = (next: IteratorResult<Element>): void => {
-    if (this.#state === "closed") return;
-    this.#state = "running";
-    const { queue, budget } = this.host;
-    const { last } = queue;
+    if (this.#isClosed) return;
+    const { last } = this.host.queue;
     if (next.done === true)
       this.#onError(new HedgerowError("unavailable", "the watch has ended: start a new watch"));
     else if (this.isQueuedBy(last, next.value)) this.host.onSamePosition(this, last);
-    else if (budget.admit(this, this.bytesOf(next.value))) this.enqueue(next.value);
-    else if (this.hasPosition) this.#pause();
-    else this.#onError(NO_POSITION);
+    else this.enqueue(next.value);
   };
 
-  #pause(): void {
-    this.#state = "paused";
-    this.release();
-  }
-
   readonly #onError = (error: unknown): void => {
-    if (this.#state === "closed") return;
-    // The request was valid. A client finds out what has happened to the key when it resumes.
-    const isDeleted = this.isPaused && HedgerowError.is(error, "invalid_argument");
-    this.host.onFailure(this, isDeleted ? POSITION_DELETED : error);
+    if (!this.#isClosed) this.host.onFailure(this, error);
   };
 }
 
 /** Items that watch a key. */
 export class KeyGroup extends WatchGroup<LogEntry> {
-  /** The last version that was sent; at first that of the request. */
-  #fromId: string | undefined;
-
   constructor(
     host: WatchHost,
     private readonly request: WatchLogRequest,
   ) {
-    super(host);
-    this.#fromId = request.fromId;
+    super(host, KEY_WATCH_BYTES + request.key.length);
   }
 
   takeResponse(): FeedResponse {
-    const sent = this.element as LogEntry;
-    const [entry] = watchedToWire([sent]);
-    this.#fromId = sent.version;
+    const [entry] = watchedToWire([this.element as LogEntry]);
     this.element = null;
-    this.finishElement();
+    this.readNext();
     return { ids: [...this.ids], event: { case: "log", value: { entry } } };
   }
 
   protected openWatch(): AsyncIterator<LogEntry> {
-    const options = { fromId: this.#fromId, [IS_MOVABLE]: this.hasPosition };
-    return this.host.node.watch(this.request.key, options);
-  }
-
-  /** The id `-` stands for whichever version the key has without appending. */
-  protected get hasPosition(): boolean {
-    return this.#fromId !== undefined && this.#fromId !== NO_APPEND_ID;
-  }
-
-  protected bytesOf(entry: LogEntry): number {
-    return VERSIONS_PER_PAGE * lengthOf(entry);
+    const { key, fromId } = this.request;
+    // The id `-` stands for whichever version the key has without appending.
+    const hasPosition = fromId !== undefined && fromId !== NO_APPEND_ID;
+    const options = { fromId, [IS_MOVABLE]: hasPosition, [PAGE_METER]: this.meter };
+    return this.host.node.watch(key, options);
   }
 
   protected isQueuedBy(other: unknown, entry: LogEntry): other is KeyGroup {
@@ -201,7 +155,7 @@ export class PrefixGroup extends WatchGroup<WatchBatch> {
     host: WatchHost,
     private readonly request: WatchPrefixRequest,
   ) {
-    super(host);
+    super(host, PREFIX_WATCH_BYTES + request.prefix.length + request.cursor.length);
     this.#responses = new PrefixResponses(request.cursor);
   }
 
@@ -223,7 +177,7 @@ export class PrefixGroup extends WatchGroup<WatchBatch> {
     const isHeartbeat = !responses.hasNext;
     let value = isHeartbeat ? responses.heartbeat : responses.takeNext();
     if (responses.hasNext) queue.add(this);
-    else if (!isHeartbeat) this.finishElement();
+    else if (!isHeartbeat) this.readNext();
     if (this.#isTimed)
       value = { ...value, elapsed: durationFromMs(Math.floor(this.#queuedAt - beganAt)) };
     this.#scheduleHeartbeat();
@@ -231,19 +185,9 @@ export class PrefixGroup extends WatchGroup<WatchBatch> {
   }
 
   protected openWatch(): AsyncIterator<WatchBatch> {
-    const { prefix } = this.request;
-    const { cursor } = this.#responses.heartbeat;
-    return this.host.node.watch({ prefix, cursor: cursor === "" ? undefined : cursor });
-  }
-
-  protected get hasPosition(): boolean {
-    return true;
-  }
-
-  protected bytesOf({ entries }: WatchBatch): number {
-    let bytes = 0;
-    for (const entry of entries) bytes += lengthOf(entry);
-    return bytes;
+    const { prefix, cursor } = this.request;
+    const options = { prefix, cursor: cursor || undefined, [PAGE_METER]: this.meter };
+    return this.host.node.watch(options);
   }
 
   protected isQueuedBy(other: unknown, batch: WatchBatch): other is PrefixGroup {
@@ -288,13 +232,8 @@ export class PrefixGroup extends WatchGroup<WatchBatch> {
     const leftMs = this.#heartbeatAt - now;
     this.#timer = leftMs >= 1 ? clock.schedule(leftMs, () => this.#queueHeartbeatIfDue()) : null;
     if (this.#timer !== null || this.element !== null || this.#responses.hasNext) return;
-    if (this.isPaused) return; // a heartbeat would hide the lag of a mirror
+    if (this.meter.isPaused) return; // a heartbeat would hide the lag of a mirror
     this.#queuedAt = now;
     queue.add(this);
   }
-}
-
-/** An estimate of an entry's memory that does not scan its value. */
-function lengthOf({ key, id, value }: LogEntry): number {
-  return key.length + id.length + value.length;
 }

@@ -6,6 +6,7 @@ import { pathOf } from "../../rpc/server.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { isOpen } from "../access/access.ts";
 import { BlockedStreams, type ResumableStream } from "./blocked-streams.ts";
+import { PageBudget, WatchMeter } from "./page-budget.ts";
 
 const { method: methods } = HedgerowService;
 
@@ -88,6 +89,11 @@ export class CallMeter implements BodyMeter {
     this.#state = "stream";
   }
 
+  /** The meter for the pages of a stream with a single watch. */
+  createWatchMeter(): WatchMeter {
+    return new WatchMeter(new PageBudget(this.memory));
+  }
+
   /** Counts a write of the method's stream that its connection cannot take until `sent` settles. */
   countBlockedWrite(
     method: DescMethod,
@@ -105,8 +111,7 @@ export class CallMeter implements BodyMeter {
   }
 
   #setRequestBytes(bytes: number): void {
-    this.memory.take("requests", bytes);
-    this.memory.release("requests", this.#requestBytes);
+    this.memory.change("requests", bytes - this.#requestBytes);
     this.#requestBytes = bytes;
   }
 }

@@ -13,6 +13,7 @@ import { entryOf, isDeleted } from "../entry.ts";
 import { isPurge, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { IS_MOVABLE, LASTING_OUTAGE_MS, type MovableWatch } from "./lasting-outage.ts";
+import { type MeteredWatch, PAGE_METER } from "./page-meter.ts";
 import {
   type PageSource,
   type ReadCaller,
@@ -73,10 +74,12 @@ export class KeyWatch {
   }
 
   /** See HedgerowNode.watch. */
-  async *versions(watch: WatchOptions & MovableWatch): AsyncGenerator<LogEntry, never, undefined> {
+  async *versions(
+    watch: WatchOptions & MovableWatch & MeteredWatch,
+  ): AsyncGenerator<LogEntry, never, undefined> {
     const { target, operation } = this;
     const { runtime } = this.options;
-    const { fromId, initial } = watch;
+    const { fromId, initial, [PAGE_METER]: meter } = watch;
     const maxOutageMs = watch[IS_MOVABLE] ? LASTING_OUTAGE_MS : Infinity;
     const retry = <T>(read: () => Promise<T>) =>
       readDespiteOutages(runtime, operation, read, maxOutageMs);
@@ -91,13 +94,21 @@ export class KeyWatch {
       position = await (fromId === undefined ? operation.race(begin()) : retry(begin));
     }
     for (;;) {
-      const read = await retry(() => this.#readAfter(position));
-      const { rows, more } = read.page;
-      position = advance(position, rows, more ? position.completeAt : read.readAt);
-      for (const row of rows) yield entryOf(row);
+      const { page, signals, readAt } = await retry(() => this.#readAfter(position));
+      const { rows, more } = page;
+      const paused = meter?.hold(rows) ?? null;
+      if (paused !== null) {
+        await operation.race(paused);
+        continue;
+      }
+      position = advance(position, rows, more ? position.completeAt : readAt);
+      // A generator keeps each variable that it uses after a pause. An idle watcher must keep no rows.
+      const left = rows.toReversed();
+      while (left.length > 0) yield entryOf(left.pop() as StoredEntry);
+      meter?.release();
       // Yields to the event loop, since a store without I/O would block it during a long history.
       if (more) await sleep(runtime.clock, 0, operation.signal);
-      else await operation.race(target.changedSince(read));
+      else await operation.race(target.changedSince({ signals }));
     }
   }
 

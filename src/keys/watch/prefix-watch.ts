@@ -7,6 +7,7 @@ import { belowFloorError, sinceLastPurges, SURELY_KEPT_MS } from "../read/hidden
 import type { StoredLogOptions } from "../options.ts";
 import { checkNotLost } from "../promotions.ts";
 import type { WatchBatch } from "../../api/watches.ts";
+import type { PageMeter } from "./page-meter.ts";
 import type { PrefixPageSource } from "./prefix-page-source.ts";
 import { isOutage, readDespiteOutages, type WatchTarget } from "./watch-target.ts";
 
@@ -38,7 +39,7 @@ export class PrefixWatch {
   ) {}
 
   /** See HedgerowNode.watch. */
-  async *batches(from = ""): AsyncGenerator<WatchBatch, never, undefined> {
+  async *batches(from = "", meter?: PageMeter): AsyncGenerator<WatchBatch, never, undefined> {
     const { operation, target } = this;
     const { prefix } = target.source;
     const { runtime } = this.options;
@@ -53,10 +54,18 @@ export class PrefixWatch {
         step = await target.unlessOutage(operation.race(read()));
       } catch (error) {
         if (!isOutage(error)) throw error;
+        meter?.release();
         reported = { ...reported, synced: false };
         yield { entries: [], ...reported, error };
         step = await readDespiteOutages(runtime, operation, read);
       }
+      const paused = meter?.hold(step.rows) ?? null;
+      if (paused !== null) {
+        changed = () => paused;
+        continue;
+      }
+      // A generator keeps each variable that it uses after a pause. An idle watcher must not keep `step`.
+      changed = step.changed;
       position = step.cursor;
       this.#timeline = step.timeline ?? this.#timeline;
       this.#completeAt = step.completeAt ?? this.#completeAt;
@@ -65,9 +74,9 @@ export class PrefixWatch {
       const hasChanged = cursor !== reported.cursor || synced !== reported.synced;
       reported = { cursor, synced };
       if (hasChanged) yield { entries: step.rows.map(entryOf), cursor, synced };
+      meter?.release();
       // Yields to the event loop, since a store without I/O would block it during a long history.
-      if (step.changed === null) await sleep(runtime.clock, 0, operation.signal);
-      changed = step.changed;
+      if (changed === null) await sleep(runtime.clock, 0, operation.signal);
     }
   }
 

@@ -3,12 +3,14 @@ import type { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { onLeave } from "../../runtime/iteration.ts";
 import { Operation } from "../../runtime/operation.ts";
+import { UncachedIterator } from "../../runtime/uncached-iterator.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
 import { checkPrefix } from "../read/prefix-rules.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../api/watches.ts";
 import { CommitFeed } from "./commit-feed.ts";
 import { KeyWatch } from "./key-watch.ts";
+import { type MeteredWatch, PAGE_METER } from "./page-meter.ts";
 import { PrefixWatch } from "./prefix-watch.ts";
 import { WATCHER_LEFT } from "./watch-target.ts";
 import { WatchTargets } from "./watch-targets.ts";
@@ -50,21 +52,28 @@ export class Watchers {
     return this.#size;
   }
 
-  watchKey(key: string, watch: WatchOptions): AsyncIterableIterator<LogEntry> {
+  watchKey(key: string, watch: WatchOptions & MeteredWatch): AsyncIterableIterator<LogEntry> {
     const { options } = this;
     const start = { ...watch }; // the caller may change its object before the loop begins
     return this.#start(watch.signal, (operation, uses) => {
       checkUserKey(key, entryLimitsOf(options));
       const { target } = uses.use(this.#targets.useKey(key));
+      uses.use(start[PAGE_METER]);
       return new KeyWatch(target, operation, options).versions(start);
     });
   }
 
-  watchPrefix({ prefix, cursor, signal }: PrefixWatchOptions): AsyncIterableIterator<WatchBatch> {
+  watchPrefix({
+    prefix,
+    cursor,
+    signal,
+    [PAGE_METER]: meter,
+  }: PrefixWatchOptions & MeteredWatch): AsyncIterableIterator<WatchBatch> {
     return this.#start(signal, (operation, uses) => {
       checkPrefix(prefix);
       const { target } = uses.use(this.#targets.usePrefix(prefix));
-      return new PrefixWatch(target, operation, this.options).batches(cursor);
+      uses.use(meter);
+      return new PrefixWatch(target, operation, this.options).batches(cursor, meter);
     });
   }
 
@@ -106,7 +115,7 @@ export class Watchers {
     try {
       operation.check();
       using uses = new DisposableStack();
-      for await (const item of watch(operation, uses)) {
+      for await (const item of new UncachedIterator(watch(operation, uses))) {
         yield item;
         if (call.hasLeft) return;
       }

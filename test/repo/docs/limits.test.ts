@@ -17,7 +17,7 @@ import {
   MAX_UNSENT_TOPIC_BYTES,
   SLOW_STREAM_BYTES,
 } from "../../../src/http/feed/topic-group.ts";
-import { MAX_UNSENT_WATCH_BYTES } from "../../../src/http/feed/watch-budget.ts";
+import { MAX_STREAM_PAGE_BYTES } from "../../../src/http/memory/page-budget.ts";
 import { queuedBytes } from "../../../src/topics/subscribers.ts";
 import { SERVICE_BOUNDS } from "../../../src/messaging/service-bounds.ts";
 import { DEFAULT_LIMITS } from "../../../src/node/config.ts";
@@ -76,7 +76,7 @@ test.each<[what: string, numbers: number[]]>([
   ["items of one `ChangeFeed`", [MAX_ADDED_ITEMS, MAX_REMOVED_ITEMS]],
   ["messages of topics that wait in one stream", [MAX_UNSENT_TOPIC_BYTES, queuedBytes()]],
   ["messages of topics in all streams", [MAX_NODE_TOPIC_BYTES, SLOW_STREAM_BYTES]],
-  ["versions that wait in one feed", [MAX_UNSENT_WATCH_BYTES]],
+  ["versions that wait in one feed", [MAX_STREAM_PAGE_BYTES]],
   ["time that a feed stays without items", [EMPTY_FEED_MS]],
   ["name of a topic", [limits.MAX_NAME_BYTES]],
   ["message of a topic", [limits.MAX_TOPIC_MESSAGE_BYTES]],

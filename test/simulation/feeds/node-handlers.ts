@@ -75,7 +75,7 @@ export class NodeHandlers {
     return this.#delivered.some((texts) => texts.has(later) && !texts.has(text));
   }
 
-  #partsOf({ feeds, topics, logger }: Core) {
+  #partsOf({ feeds, topics, logger, clientMemory }: Core) {
     const texts = new Set<string>();
     this.#delivered.push(texts);
     const subscribe: Topics["subscribe"] = (topic, listener) =>
@@ -83,7 +83,7 @@ export class NodeHandlers {
         for (const data of delivery.data) texts.add(textOf(data));
         listener(delivery);
       });
-    return { feeds, logger, topics: { stats: topics.stats, subscribe } as Topics };
+    return { feeds, logger, clientMemory, topics: { stats: topics.stats, subscribe } as Topics };
   }
 
   #publish(origin: Core, request: wire.PublishRequest): void {

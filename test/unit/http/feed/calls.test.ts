@@ -9,7 +9,7 @@ import {
   createContextValues,
   type HandlerContext,
 } from "@connectrpc/connect";
-import type { WatchOptions } from "../../../../src/api/watches.ts";
+import { ClientMemory } from "../../../../src/concurrency/client-memory.ts";
 import {
   type HedgerowService,
   SubscribeRequestSchema,
@@ -258,17 +258,18 @@ test("watches that a full feed has paused send each version once, and in order",
     written.getOrInsert(id, []).push(value.slice(0, 1));
   };
   for (const id of ids) await put(id, "a", id % 2 === 0);
-  let ended = 0;
-  const watch = (key: string, options: WatchOptions) => {
-    const versions = first.watch(key, options);
-    const end = versions.return?.bind(versions);
-    const countEnd = () => {
-      ended++;
-      return end?.();
-    };
-    return Object.assign(versions, { return: countEnd });
-  };
-  const calls = new FeedCalls({ watch: watch as never }, systemClock(), DEFAULT_LIMITS, first.core);
+  const clock = systemClock();
+  const clientMemory = new ClientMemory(clock, first.core.logger, {
+    containerBytes: 0,
+    spillBytes: 0,
+  });
+  const { feeds, topics, logger } = first.core;
+  const calls = new FeedCalls(first, clock, DEFAULT_LIMITS, {
+    feeds,
+    topics,
+    logger,
+    clientMemory,
+  });
   const stop = new AbortController();
   atEnd(() => stop.abort());
   const add = ids.map((id) => keyItem(id, `paused/${id}`, ""));
@@ -294,9 +295,11 @@ test("watches that a full feed has paused send each version once, and in order",
     }
   };
   await receive(ids.length);
+  clientMemory.take("requests", clientMemory.limit);
   for (const id of ids) await put(id, `b${large}`);
-  await until("four watches are paused", () => ended === 4);
+  await until("watches are paused", () => clientMemory.wasShortWithin(0));
   for (const id of ids) await put(id, "c");
+  clientMemory.release("requests", clientMemory.limit);
   await receive(2 * ids.length);
   expect(received).toEqual(written);
 });

@@ -1,6 +1,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { LogEntry } from "../../../../src/api/keys.ts";
 import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../../../src/api/watches.ts";
+import { ClientMemory, type MemoryLimits } from "../../../../src/concurrency/client-memory.ts";
 import {
   ChangeFeedRequestSchema,
   type FeedItemSchema,
@@ -10,6 +11,11 @@ import {
 import { FeedPacer } from "../../../../src/http/feed/feed-pacer.ts";
 import { Feed, type FeedParts } from "../../../../src/http/feed/feed.ts";
 import { ItemLimits } from "../../../../src/http/feed/item-limits.ts";
+import {
+  type MeteredWatch,
+  PAGE_METER,
+  type PageMeter,
+} from "../../../../src/keys/watch/page-meter.ts";
 import { FeedDirectory } from "../../../../src/node/feed-directory.ts";
 import type { Peers } from "../../../../src/rpc/port.ts";
 import { webRandom } from "../../../../src/runtime/web.ts";
@@ -71,6 +77,7 @@ class FakeWatch implements AsyncIterableIterator<unknown> {
     readonly name: string,
     /** The `fromId` or `cursor`. */
     readonly from: string | undefined,
+    readonly meter: PageMeter | undefined,
     private readonly onEnd: () => void,
   ) {}
 
@@ -122,15 +129,20 @@ export class FeedWorld {
     random: webRandom(),
     others: () => [],
   });
+  readonly memory: ClientMemory;
   readonly #parts: FeedParts;
 
-  constructor(maxStreams = 4_096) {
+  constructor(maxStreams = 4_096, memoryLimits?: MemoryLimits) {
     const { clock, logger, directory, stats } = this;
+    this.memory = new ClientMemory(clock, logger, memoryLimits);
     const watch = (target: string | PrefixWatchOptions, options?: WatchOptions) => {
       const name = typeof target === "string" ? target : target.prefix;
       const from = typeof target === "string" ? options?.fromId : target.cursor;
+      const given = (typeof target === "string" ? options : target) as MeteredWatch;
       if (name === "throws") throw new Error("a defect");
-      const opened: FakeWatch = new FakeWatch(name, from, () => this.watches.delete(opened));
+      const opened: FakeWatch = new FakeWatch(name, from, given[PAGE_METER], () =>
+        this.watches.delete(opened),
+      );
       this.watches.add(opened);
       return opened;
     };
@@ -141,7 +153,8 @@ export class FeedWorld {
       node: { watch: watch as never },
       topics: { stats, subscribe: (topic, listener) => this.subscribers.add(topic, listener) },
       allStreams: this.allStreams,
-      limits: new ItemLimits(maxStreams),
+      limits: new ItemLimits(maxStreams, this.memory),
+      memory: this.memory,
       pacer: new FeedPacer(clock),
     };
   }

@@ -60,7 +60,7 @@ test.each([
   [4_096, 65_536, 262_144],
   [8_192, 131_072, 524_288],
 ])("with --max-streams %d a client has %d items, and a node %d", (maxStreams, ofClient, ofNode) => {
-  const limits = new ItemLimits(maxStreams);
+  const limits = new ItemLimits(maxStreams, new FeedWorld().memory);
   let items = 0;
   while (limits.enter("first") === null) items++;
   expect(items).toBe(ofClient);

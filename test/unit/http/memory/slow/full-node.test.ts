@@ -1,0 +1,138 @@
+import { heapStats } from "bun:jsc";
+import { expect, spyOn, test } from "bun:test";
+import { join } from "node:path";
+import { Hedgerow } from "../../../../../src/hedgerow.ts";
+import { createClientApi } from "../../../../../src/http/api/client-api.ts";
+import { memoryNetwork } from "../../../../../src/peers/memory-network.ts";
+import { systemClock } from "../../../../../src/runtime/system.ts";
+import { atEnd } from "../../../../kit/at-end.ts";
+import { testFolder } from "../../../../kit/cli/process-kit.ts";
+import {
+  feedOf,
+  keysOf,
+  putHistories,
+  readHistories,
+  watchIdleKeys,
+} from "../../../../kit/http/memory-loads.ts";
+import { StallingClient } from "../../../../kit/http/stalling-client.ts";
+import { RecordingLogger } from "../../../../kit/rpc/nodes.ts";
+import { STALL_PROOF } from "../../../../kit/started.ts";
+import { failureOf, until } from "../../../../kit/wait.ts";
+import { ClientListeners, PROTOCOLS } from "../../client-listeners.ts";
+
+const MIB = 2 ** 20;
+const REFUSAL = "16 MiB of its container's memory limit of 160 MiB: raise that limit";
+
+/** A node that takes its container's limit for 160 MiB. */
+async function startSmallNode() {
+  using _limit = spyOn(process, "constrainedMemory").mockReturnValue(160 * MIB);
+  const logger = new RecordingLogger();
+  const store = `sqlite:${join(await testFolder(), "hedgerow.db")}`;
+  const options = { store, logger, network: memoryNetwork(), spillMemory: 32 * MIB };
+  const node = await Hedgerow.start({ ...STALL_PROOF, ...options, address: "a:1" });
+  atEnd(() => node.stop());
+  await until("the node leads", () => node.isLeader);
+  const api = createClientApi(node, systemClock(), undefined, node.core);
+  const listeners = await ClientListeners.open(node, { api });
+  atEnd(() => listeners[Symbol.asyncDispose]());
+  const clients = new DisposableStack();
+  atEnd(() => clients.dispose());
+  const memory = node.core.clientMemory;
+  return {
+    node,
+    logger,
+    listeners,
+    memory,
+    connect: (): StallingClient => clients.use(new StallingClient(listeners.http.url)),
+    async leaveAndExpectNoBytes(): Promise<void> {
+      clients.dispose();
+      await until("all bytes are released", () =>
+        Object.values(memory.used).every((bytes) => bytes === 0),
+      );
+    },
+  };
+}
+
+test("watches beyond the budget are refused with the limit, one warning and a metric, and calls go on", async () => {
+  const { connect, logger, listeners, leaveAndExpectNoBytes } = await startSmallNode();
+  const { opened = 0, ...refused } = await watchIdleKeys(connect(), keysOf("idle/", 4_000));
+  expect(Object.keys(refused)).toEqual([expect.stringMatching(`^overloaded: .*${REFUSAL}`)]);
+  expect(opened).toBeGreaterThan(2_000);
+  expect(logger.lines.filter((line) => line.includes(REFUSAL))).toHaveLength(1);
+  const metrics = await (await fetch(`${listeners.http.url}/metrics`)).text();
+  expect(metrics).toContain(`hedgerow_client_memory_refusals_total ${4_000 - opened}\n`);
+  expect((await connect().call("Put", { key: "k", value: "v" })).error).toBeUndefined();
+  await leaveAndExpectNoBytes();
+});
+
+test.each([...PROTOCOLS])(
+  "while unfinished requests fill the budget, %s gets refusals for new work, and renews leases",
+  async (protocol) => {
+    const { connect, listeners, memory, leaveAndExpectNoBytes } = await startSmallNode();
+    const client = listeners.client(protocol);
+    const lock = { name: "held", leaseMs: 60_000 };
+    const permit = { name: "permits", limit: 1, owner: "me" };
+    const { token } = await client.acquireLock(lock);
+    await client.acquireSemaphore(permit);
+    const headers = { "content-length": `${2 * MIB}`, "connect-timeout-ms": "100000" };
+    for (let i = 0; i < 3; i++) connect().request("Put", headers).write("{");
+    await until("the budget is used up", () => !memory.hasCapacity("requests"));
+    const put = { key: "k", value: "x".repeat(MIB) };
+    const newWork = [
+      () => client.put(put),
+      () => client.acquireLock(lock),
+      () => Array.fromAsync(client.batchWrites({})),
+      () => Array.fromAsync(client.watchLog({ key: "k" })),
+    ];
+    for (const start of newWork) expect(`${await failureOf(start())}`).toContain(REFUSAL);
+    expect((await client.acquireLock({ ...lock, token })).token).toBe(token);
+    await client.acquireSemaphore({ ...permit, wait: {} });
+    expect((await client.releaseLock({ name: lock.name, token })).released).toBe(true);
+    await leaveAndExpectNoBytes();
+    await client.put(put);
+    await Array.fromAsync(client.batchWrites({}));
+    await leaveAndExpectNoBytes();
+  },
+);
+
+test("stalled feeds and single watches stay within the budget, and a client that reads gets each version", async () => {
+  const { connect, memory, leaveAndExpectNoBytes } = await startSmallNode();
+  const histories = { keys: keysOf("h/", 5), versions: 12, valueBytes: 60_000 };
+  await putHistories(connect(), histories);
+  const stalled = connect();
+  const first = stalled.open("WatchFeed", feedOf(histories.keys));
+  const openMore = [
+    () => stalled.open("WatchFeed", feedOf(histories.keys)),
+    () => stalled.open("WatchLog", { key: "h/0", fromId: "" }),
+    () => stalled.open("WatchPrefix", { prefix: "h/" }),
+  ];
+  let streams = 0;
+  await until("a stream waits for memory", () => {
+    openMore[streams++ % openMore.length]?.();
+    return memory.wasShortWithin(0);
+  });
+  expect(memory.used.responses).toBeLessThan(1.5 * memory.limit);
+  await until("requests are admitted", () => memory.hasCapacity("requests"));
+  await readHistories(connect().open("WatchFeed", feedOf(histories.keys)), histories);
+  expect(`${await failureOf(readHistories(first, histories))}`).toContain(REFUSAL);
+  await leaveAndExpectNoBytes();
+});
+
+test.each([
+  ["a feed's key", "WatchFeed", (key: string) => feedOf([key])],
+  ["a feed's prefix", "WatchFeed", (prefix: string) => ({ add: [{ id: 1, prefix: { prefix } }] })],
+  ["a single key", "WatchLog", (key: string) => ({ key, fromId: "", heartbeats: true })],
+  ["a single prefix", "WatchPrefix", (prefix: string) => ({ prefix, timed: true })],
+])("an idle watch of %s keeps no value that it has sent", async (_, method, requestOf) => {
+  const { node, connect } = await startSmallNode();
+  const [watches, valueBytes] = [40, 500_000];
+  await node.put("k", "x".repeat(valueBytes));
+  const heapBytes = (): number => {
+    Bun.gc(true);
+    return heapStats().heapSize;
+  };
+  const client = connect();
+  const before = heapBytes();
+  for (let i = 0; i < watches; i++) await client.discard(method, requestOf("k"), valueBytes);
+  expect(heapBytes() - before).toBeLessThan((watches * valueBytes) / 2);
+});

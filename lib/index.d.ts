@@ -914,6 +914,11 @@ interface WatchOptions {
      * versions.
      */
     readonly fromId?: string | undefined;
+    /**
+     * Begins with the key's current value, and misses no version after it. If the key is absent or deleted, the first entry
+     * is its next version. Excludes `fromId`. Default false.
+     */
+    readonly initial?: boolean | undefined;
     readonly signal?: AbortSignal | undefined;
 }
 interface PrefixWatchOptions {

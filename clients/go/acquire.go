@@ -10,6 +10,8 @@ const (
 	maxWait = 8 * time.Second
 	// Time after the end of a wait within which a node must respond. It may have to find a new leader first.
 	responseTimeout = 5 * time.Second
+	// The end of a wait gets a request of its own. The request before may time out on a silent connection.
+	lastWait = 7 * time.Second
 	// Delay after a failed request for a claim. That request has tried each node, so an outage gets no busy loop.
 	acquireRetryDelay = 500 * time.Millisecond
 )
@@ -42,7 +44,7 @@ func (c *Client) acquireAtOnce(ctx context.Context, what string, request request
 			requestCtx, cancel = context.WithDeadline(requestCtx, deadline)
 			defer cancel()
 		}
-		return request(requestCtx, policy{what: what, writes: true}, 0, waitID)
+		return request(requestCtx, policy{what: what, writes: true, endsEarly: true}, 0, waitID)
 	})
 	if err != nil {
 		return nil, err
@@ -84,7 +86,11 @@ func (c *Client) acquireWaiting(ctx context.Context, what string, request reques
 func (c *Client) waitForClaim(ctx context.Context, what string, since time.Time, request requestGrant) (*claim, error) {
 	wait := maxWait
 	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-		wait = min(wait, max(time.Until(deadline), 0)+time.Millisecond) // never 0, which would mean not to wait
+		remaining := time.Until(deadline)
+		if remaining > maxWait {
+			remaining -= lastWait
+		}
+		wait = min(wait, max(remaining, 0)+time.Millisecond) // never 0, which would mean not to wait
 	}
 	granted, err := c.awaitGrant(ctx, what, func(requestCtx context.Context, waitID string) (grant, error) {
 		requestCtx, cancel := context.WithTimeout(requestCtx, wait+responseTimeout)

@@ -26,6 +26,8 @@ type policy struct {
 	limit callLimit
 	// A closing client still makes the call: it renews or releases a claim, or is part of a call in progress.
 	allowedInClose bool
+	// With one address: whether a slow attempt gets hedges, or ends early as with several. Else it has all the time.
+	hasHedges, endsEarly bool
 	// Time for which the node may wait before it responds. Such a call tries each node once, while a whole wait fits.
 	wait time.Duration
 	// Deadline of a call with several requests, if its context has none. Zero: the client's timeout from now.
@@ -37,6 +39,7 @@ func call[Request, Response any](
 	ctx context.Context, c *Client, p policy,
 	method func(api, context.Context, Request) (Response, error), request Request,
 ) (Response, error) {
+	p.hasHedges = !p.atMostOnce && mayHedge(request)
 	return callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (Response, error) { return method(e.api, ctx, request) })
 }
 
@@ -66,7 +69,7 @@ func callEndpoints[Response any](
 	retries := retrier{client: c, policy: p, deadline: deadline}
 	for ctx.Err() == nil {
 		endpoint := c.current.Load()
-		response, err = attemptCall(ctx, endpoint, p, retries.attemptTime(), attempt)
+		response, err = hedgedAttempt(ctx, endpoint, &retries, attempt)
 		if err == nil {
 			return response, nil
 		}
@@ -125,7 +128,7 @@ func (c *Client) failOver(failed *endpoint, failure *Error) {
 	next := c.endpoints[(slices.Index(c.endpoints, failed)+1)%len(c.endpoints)]
 	c.current.CompareAndSwap(failed, next)
 	if failure.Code == ErrTimeout {
-		c.closeIdleConnections() // they may be dead too
+		failed.reconnect() // its other connections may be silent too
 	}
 }
 

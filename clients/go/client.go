@@ -61,7 +61,6 @@ type Config struct {
 type Client struct {
 	endpoints []*endpoint
 	current   atomic.Pointer[endpoint]
-	transport *http.Transport // nil if the user gave one
 	timeout   time.Duration
 	logger    *slog.Logger
 	worker    string // HOST/PID
@@ -118,16 +117,12 @@ func Connect(config Config) (*Client, error) {
 		ephemeral:  ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
 	}
 	c.publisher = newPublisher(c)
-	if config.Transport == nil {
-		c.transport = newTransport(config.TLS)
-		config.Transport = c.transport
-	}
 	for _, address := range config.Addresses {
 		endpoint, err := newEndpoint(address, config, &c.blocks)
 		if err != nil {
 			return nil, err
 		}
-		if c.transport != nil && !config.DisableSharedRequests {
+		if config.Transport == nil && !config.DisableSharedRequests {
 			endpoint.api, endpoint.feeds = newSharingAPI(c, endpoint), newAddressFeeds(c, endpoint)
 		}
 		c.endpoints = append(c.endpoints, endpoint)
@@ -181,8 +176,10 @@ func (c *Client) Close() error {
 }
 
 func (c *Client) closeIdleConnections() {
-	if c.transport != nil {
-		c.transport.CloseIdleConnections()
+	for _, endpoint := range c.endpoints {
+		if pool, isOwn := endpoint.transport.(*connectionPool); isOwn {
+			pool.closeIdle()
+		}
 	}
 }
 

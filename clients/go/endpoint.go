@@ -78,10 +78,21 @@ func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, 
 		return nil, usageError("Config.TLS has no effect on %s: use https", address)
 	}
 	e := &endpoint{url: strings.TrimRight(address, "/"), transport: config.Transport, blocks: blocks}
+	if e.transport == nil {
+		tlsConfig := config.TLS.Clone()
+		e.transport = newConnectionPool(func() *http.Transport { return newTransport(tlsConfig) })
+	}
 	e.token, e.tokenFunc = strings.TrimSpace(config.Token), config.TokenFunc
 	e.api = pb.NewHedgerowServiceClient(e, e.url,
 		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
 	return e, nil
+}
+
+// reconnect is [connectionPool.reconnect]. It leaves a Config.Transport alone, which may serve other hosts too.
+func (e *endpoint) reconnect() {
+	if pool, isOwn := e.transport.(*connectionPool); isOwn {
+		pool.reconnect()
+	}
 }
 
 // checkToken accepts white space around the token, such as the line break at the end of a file.

@@ -82,6 +82,8 @@ func (e *endpoint) connectionError(err error) *Error {
 			"%s is not trusted (%v): give its authority in Config.TLS, and use a host name of its certificate", e.url, certificate.Err)
 	case errors.As(err, &record) && record.Conn != nil:
 		return newError(ErrUnavailable, err, "%s does not speak TLS: use http, or start the node with --client-tls-cert", e.url)
+	case errors.Is(err, errNoConnection):
+		return newError(ErrUnavailable, err, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
 	}
 	return newError(ErrOutcomeUnknown, nil, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
 }

@@ -42,14 +42,25 @@ func (r *retrier) attemptTime() time.Duration {
 	if r.policy.atMostOnce {
 		return remaining
 	}
-	share := min(remaining, r.client.timeout)
-	if len(r.client.endpoints) > 1 {
-		share /= 2
-		if writesKeys := r.policy.writes && r.policy.limit != nil; writesKeys {
-			share = min(share, maxWriteAttemptTime)
-		}
+	if len(r.client.endpoints) > 1 || r.policy.endsEarly {
+		return r.shareOf(remaining)
+	}
+	return min(remaining, max(r.client.timeout, r.policy.wait+minAttemptTime))
+}
+
+// shareOf returns the part of the remaining time after which a node counts as silent.
+func (r *retrier) shareOf(remaining time.Duration) time.Duration {
+	share := min(remaining, r.client.timeout) / 2
+	if writesKeys := r.policy.writes && r.policy.limit != nil; writesKeys {
+		share = min(share, maxWriteAttemptTime)
 	}
 	return min(remaining, max(share, r.policy.wait+minAttemptTime))
+}
+
+// hedgeDelay returns the time until the next hedge of an attempt, and whether it gets one.
+func (r *retrier) hedgeDelay(remaining time.Duration) (time.Duration, bool) {
+	delay := r.shareOf(remaining)
+	return delay, r.policy.hasHedges && len(r.client.endpoints) == 1 && delay+minRetryTime < remaining
 }
 
 // awaitNextAttempt makes the pause after a failed attempt. It returns false at once if no attempt may follow.

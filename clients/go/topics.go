@@ -105,7 +105,7 @@ func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, er
 	}
 	waiting, endWait := context.WithTimeout(ctx, c.timeout)
 	defer endWait()
-	confirmation, err := callEndpoints(waiting, c, policy{what: "Subscribe"}, s.awaitConfirmation)
+	confirmation, err := callEndpoints(waiting, c, policy{what: "Subscribe", endsEarly: true}, s.awaitConfirmation)
 	if err != nil {
 		s.close()
 		return nil, err

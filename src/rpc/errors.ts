@@ -230,7 +230,11 @@ export function errorFromFetch(thrown: unknown, peer: string): HedgerowError {
   if (code === "ERR_INVALID_URL") {
     return new HedgerowError("invalid_argument", `${peer} is not an address: give host:port`);
   }
-  if (code !== undefined && (NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
+  const isConnecting = isError(thrown) && "syscall" in thrown && thrown.syscall === "connect";
+  if (
+    code !== undefined &&
+    (isConnecting || NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))
+  ) {
     return new HedgerowError("unavailable", `${peer} cannot be reached: ${code}`, {
       cause: thrown,
     });

@@ -268,7 +268,7 @@ __export(exports_node, {
   WatchPrefixRequestSchema: () => WatchPrefixRequestSchema,
   WatchPrefixResponseSchema: () => WatchPrefixResponseSchema,
   attach: () => attach2,
-  connect: () => connect5,
+  connect: () => connect4,
   createClient: () => createClient,
   file_hedgerow_v1_hedgerow: () => file_hedgerow_v1_hedgerow,
   jsonOf: () => jsonOf,
@@ -2878,7 +2878,8 @@ function errorFromFetch(thrown, peer) {
   if (code === "ERR_INVALID_URL") {
     return new HedgerowError("invalid_argument", `${peer} is not an address: give host:port`);
   }
-  if (code !== undefined && (NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
+  const isConnecting = isError(thrown) && "syscall" in thrown && thrown.syscall === "connect";
+  if (code !== undefined && (isConnecting || NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
     return new HedgerowError("unavailable", `${peer} cannot be reached: ${code}`, {
       cause: thrown
     });
@@ -4043,6 +4044,19 @@ function idempotencyOf({ parent, localName }, request) {
   const write = request;
   return allowsId(write) && write.id !== "" ? "idempotent" : "at most once";
 }
+var NEVER_HEDGED = new Set([
+  "acquireLock",
+  "acquireSemaphore",
+  "acquireRun",
+  "renewRun",
+  "keepHold",
+  "attach",
+  "finishDeliveries",
+  "detach"
+]);
+function mayHedge({ localName }, idempotency) {
+  return idempotency !== "at most once" && !NEVER_HEDGED.has(localName);
+}
 function lacksId(method, request) {
   if (!isWrite(method))
     return false;
@@ -4170,6 +4184,7 @@ async function streamEndError(messages) {
 // src/client/claims/grant-wait.ts
 var LONGEST_WAIT_MS = 8000;
 var PROBE_WAIT_MS = 1000;
+var LAST_WAIT_MS = 7000;
 var PAUSE_MS4 = 500;
 
 class GrantWait {
@@ -4197,7 +4212,7 @@ class GrantWait {
     for (;; ) {
       const leftMs = this.#leftMs();
       const longestMs = this.#contact === "probing" ? PROBE_WAIT_MS : LONGEST_WAIT_MS;
-      const call = { leftMs, waitMs: Math.min(longestMs, leftMs) };
+      const call = { leftMs, waitMs: Math.min(longestMs, waitWithin(leftMs)) };
       try {
         return await this.#send(call);
       } catch (error) {
@@ -4227,6 +4242,8 @@ class GrantWait {
     }
   }
   #mayContinue({ leftMs, waitMs }, error) {
+    if (this.options.waitMs === 0)
+      return this.#mayTryAgain(error);
     if (this.#leftMs() < 1 || this.options.signal.aborted || !isTemporary(error))
       return false;
     if (error.code === "not_acquired" && waitMs === leftMs)
@@ -4243,9 +4260,15 @@ class GrantWait {
     this.#contact = isBroken ? "probing" : "none";
     return needsProbe || this.#clock.now() < this.#contactDeadline;
   }
+  #mayTryAgain({ code }) {
+    const hasTime = this.#contact === "none" && this.#clock.now() < this.#contactDeadline;
+    return code === "timeout" && hasTime && this.#previousError === null && !this.options.signal.aborted;
+  }
   #finalError({ leftMs }, error) {
     const wasTooShort = leftMs < PAUSE_MS4 && HedgerowError.is(error, "not_acquired");
     const previous = this.#previousError;
+    if (this.options.waitMs === 0 && previous !== null && error instanceof HedgerowError)
+      return errorAfterUnknownOutcome(error, undefined);
     return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
   }
   #pauseAfter(error) {
@@ -4257,6 +4280,9 @@ class GrantWait {
   #leftMs() {
     return Math.max(0, this.since + this.options.waitMs - this.#clock.now());
   }
+}
+function waitWithin(leftMs) {
+  return leftMs > LONGEST_WAIT_MS ? leftMs - LAST_WAIT_MS : leftMs;
 }
 function hasNodeResponded(error) {
   if (isOutcomeUnknownToClient(error))
@@ -4457,6 +4483,7 @@ class ClientClaims {
       const acquisition = acquireClaim(clients, calls, {
         ...this.#errorOptions(what),
         waitMs: 0,
+        connectTimeoutMs: limits.timeoutMs,
         signal
       });
       return await this.#untilAborted(acquisition, signal);
@@ -5156,11 +5183,13 @@ class LogTime {
 // src/client/transport/node-addresses.ts
 class NodeAddresses {
   urls;
+  reconnect;
   #current = 0;
   byNode = new Map;
   #causes = new WeakSet;
-  constructor(urls) {
+  constructor(urls, reconnect = () => {}) {
     this.urls = urls;
+    this.reconnect = reconnect;
   }
   get current() {
     return this.urls[this.#current];
@@ -5298,6 +5327,33 @@ class PositionReads {
 // src/client/transport/retrier.ts
 var import_protobuf5 = require("@bufbuild/protobuf");
 var import_wkt8 = require("@bufbuild/protobuf/wkt");
+
+// src/client/transport/hedged-attempt.ts
+var MAX_HEDGES = 3;
+function hedgedAttempt(clock, attempt, hedging) {
+  return new Promise((resolve, reject) => {
+    let timer;
+    const succeed = (response) => {
+      timer?.cancel();
+      resolve(response);
+    };
+    const fail = (error) => {
+      timer?.cancel();
+      reject(error);
+    };
+    const planHedge = (earlier) => {
+      const delayMs = earlier < MAX_HEDGES ? hedging.delayMs() : null;
+      if (delayMs === null)
+        return;
+      timer = clock.schedule(delayMs, () => {
+        hedging.send().then(succeed, (error) => hedging.isDecision(error) && fail(error));
+        planHedge(earlier + 1);
+      });
+    };
+    planHedge(0);
+    attempt.then(succeed, fail);
+  });
+}
 
 // src/client/transport/sharing/shared-attempt.ts
 var import_wkt7 = require("@bufbuild/protobuf/wkt");
@@ -5448,7 +5504,7 @@ class Retrier {
     this.sender = sender;
   }
   async run(operation, send, rules) {
-    const { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity } = rules;
+    const { idempotency, retries, request, hasEffect = false } = rules;
     const { clock } = this.runtime;
     let hadUnknownOutcome = false;
     let url = rules.firstUrl ?? this.addresses.current;
@@ -5458,11 +5514,27 @@ class Retrier {
         const { ended } = operation;
         if (ended !== null)
           throw new NotSent(ended);
-        const timeoutMs = attempt < retries ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs) : operation.remainingMs();
-        return await send(url, timeoutMs);
+        if (attempt >= retries)
+          return await send(url, operation.remainingMs());
+        const sent = send(url, this.#attemptMs(operation, rules));
+        if (!rules.mayHedge || this.addresses.urls.length > 1)
+          return await sent;
+        return await hedgedAttempt(clock, sent, {
+          delayMs: () => attempt < retries ? this.#hedgeDelayMs(operation, rules) : null,
+          send: async () => {
+            operation.check();
+            attempt++;
+            hadUnknownOutcome ||= idempotency === "idempotent";
+            this.addresses.reconnect(url);
+            return await send(url, operation.remainingMs());
+          },
+          isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read"))
+        });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
         const error = isSent ? operation.ended ?? attemptError(failureOf(thrown), request, url) : thrown.reason;
+        if (isSent && error.code === "timeout")
+          this.addresses.reconnect(url);
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered)
           attempt = 0;
@@ -5492,11 +5564,16 @@ class Retrier {
     const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
     return operation.ended === null && neededMs < remainingMs;
   }
-  #attemptMs(idempotency, operation, waitMs, maxMs) {
+  #attemptMs(operation, rules) {
+    const { idempotency, request } = rules;
     const remainingMs = operation.remainingMs();
-    if (idempotency === "at most once" || this.addresses.urls.length === 1)
-      return remainingMs;
-    return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
+    const endsEarly = this.addresses.urls.length > 1 || request === undefined;
+    return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
+  }
+  #hedgeDelayMs(operation, rules) {
+    const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
+    const delayMs = shareMs(remainingMs, rules);
+    return delayMs + MIN_RETRY_MS < remainingMs ? delayMs : null;
   }
   #pauseMs(attempt, { retryDelayMs = 0 }) {
     const round = attempt - (this.addresses.urls.length - 1);
@@ -5528,6 +5605,10 @@ class Retrier {
     });
     await Promise.allSettled(requests);
   }
+}
+function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
+  const waitMs = waitMsOf(request);
+  return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
   const isClaim = import_protobuf5.isMessage(request, AcquireLockRequestSchema) || import_protobuf5.isMessage(request, AcquireSemaphoreRequestSchema);
@@ -6032,7 +6113,14 @@ class Calls {
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
-    const rules = { idempotency, retries, request, hasEffect, maxAttemptMs };
+    const rules = {
+      idempotency,
+      retries,
+      request,
+      hasEffect,
+      maxAttemptMs,
+      mayHedge: mayHedge(method, idempotency)
+    };
     const response = await this.#retrier.run(operation, call, rules);
     options.onHeader?.(response.header);
     if (response.trailer)
@@ -8407,7 +8495,7 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     logger.warn("an address has a user or password, which no node reads: give the option token");
   const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
   const send = withAttachmentHeader(http?.send ?? checked.http, attached);
-  const addresses = new NodeAddresses(urls);
+  const addresses = new NodeAddresses(urls, http?.reconnect);
   const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
   const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
   const checker = new RequestChecker(null);
@@ -10338,7 +10426,6 @@ connection: close\r
 
 // src/client/transport/node-http.ts
 var import_node_http = require("node:http");
-var import_node_http23 = require("node:http2");
 var import_node_https = require("node:https");
 var import_connect9 = require("@connectrpc/connect");
 var import_connect_node = require("@connectrpc/connect-node");
@@ -10351,118 +10438,122 @@ var RESPONSE_MS2 = 5000;
 var IDLE_MS = 15 * 60000;
 var MAX_SESSION_MEMORY = 1000;
 
+class FailedHandshake extends Error {
+}
+
 class NodeHttp2Connection {
   clock;
   origin;
-  onEnd;
+  events;
   #session;
   #calls = 0;
   #hasConnected = false;
-  #isDraining = false;
-  #error = null;
+  #lastStreamId = Infinity;
+  #isRetired = false;
+  #hasEnded = false;
   #aliveAt = 0;
-  #check = null;
+  #isChecking = false;
   #timer = null;
-  constructor(clock, origin, tls, onEnd) {
+  constructor(clock, origin, tls, events) {
     this.clock = clock;
     this.origin = origin;
-    this.onEnd = onEnd;
+    this.events = events;
     const session = import_node_http2.connect(origin, { ...tls, maxSessionMemory: MAX_SESSION_MEMORY });
     this.#session = session;
     session.on("error", (error) => this.destroy(error));
     session.on("close", () => this.destroy(new Error("the server has closed it")));
-    session.on("connect", () => {
-      this.#hasConnected = true;
+    session.once("remoteSettings", () => {
+      this.#hasConnected = this.#isOpen;
       this.noteAlive();
     });
-    session.on("goaway", () => {
-      this.#isDraining = true;
-      this.noteAlive();
+    session.on("goaway", (_code, lastStreamId) => {
+      this.#lastStreamId = lastStreamId;
+      this.#isRetired = true;
       this.#closeIfUnused();
+      this.noteAlive();
     });
     session.on("timeout", () => this.#closeIfUnused()).setTimeout(IDLE_MS);
     this.#beginCheck();
   }
-  get takesCalls() {
-    return this.#calls < MAX_CALLS && this.#isOpen;
+  get hasCapacity() {
+    return this.#calls < MAX_CALLS && !this.#isRetired && this.#isOpen;
   }
-  async openStream(headers, signal) {
-    const isNew = !this.#hasConnected;
-    this.#addCall();
-    let stream = null;
-    try {
-      if (this.#check === null && this.#quietMs >= QUIET_MS)
-        this.#ping();
-      if (this.#check !== null)
-        await this.#check.promise;
-      if (signal?.aborted)
-        throw signal.reason;
-      if (!this.#hasConnected)
-        throw this.#error;
-      if (!this.#isOpen && isNew)
-        throw closedAtOnceError(this.origin);
-      if (!this.#isOpen)
-        return null;
-      stream = this.#session.request(headers);
-      stream.on("error", () => {});
-      stream.on("response", () => this.noteAlive());
-      return stream.on("close", () => this.#removeCall());
-    } finally {
-      if (stream === null)
-        this.#removeCall();
-    }
+  get isReady() {
+    return !this.#isChecking && this.hasCapacity && this.#quietMs < QUIET_MS;
+  }
+  pingIfQuiet() {
+    if (!this.#isChecking && this.#quietMs >= QUIET_MS)
+      this.#ping();
+  }
+  openStream(headers) {
+    const stream = this.#session.request(headers);
+    if (++this.#calls === 1)
+      this.#watchCalls();
+    stream.on("error", () => {});
+    stream.on("response", () => this.noteAlive());
+    return stream.on("close", () => {
+      if (--this.#calls > 0)
+        return;
+      if (this.#isRetired)
+        this.#closeIfUnused();
+      else
+        this.#watchCalls();
+    });
+  }
+  hasRefused({ id = 0, rstCode }) {
+    return rstCode === import_node_http2.constants.NGHTTP2_REFUSED_STREAM || id > this.#lastStreamId;
   }
   noteAlive() {
     this.#aliveAt = this.clock.now();
-    if (this.#check === null)
+    if (!this.#isChecking || !this.#hasConnected)
       return;
-    this.#endCheck();
-    this.#schedulePing();
+    this.#isChecking = false;
+    this.#watchCalls();
+    this.events.onResponse();
+  }
+  retire() {
+    if (!this.#hasConnected)
+      return;
+    this.#isRetired = true;
+    this.#closeIfUnused();
   }
   destroy(error) {
-    if (this.#error !== null)
+    if (this.#hasEnded)
       return;
-    this.#error = error;
-    this.#endCheck();
+    this.#hasEnded = true;
+    this.#isChecking = false;
+    this.#timer?.cancel();
     if (!this.#session.destroyed) {
       this.#session.unref();
       this.#session.destroy(error, import_node_http2.constants.NGHTTP2_CANCEL);
     }
-    this.onEnd();
+    this.events.onEnd(this.#hasConnected ? null : connectError(this.origin, error));
   }
   get #isOpen() {
     const { closed, destroyed } = this.#session;
-    return !(this.#isDraining || closed || destroyed);
+    return this.#lastStreamId === Infinity && !closed && !destroyed;
   }
   get #quietMs() {
     return this.clock.now() - this.#aliveAt;
-  }
-  #addCall() {
-    if (++this.#calls > 1)
-      return;
-    this.#session.ref();
-    this.#schedulePing();
-  }
-  #removeCall() {
-    if (--this.#calls > 0 || this.#error !== null)
-      return;
-    this.#session.unref();
-    this.#endCheck();
-    if (this.#isDraining)
-      this.#closeIfUnused();
   }
   #closeIfUnused() {
     if (this.#calls === 0)
       this.destroy(new Error("it has no calls"));
   }
-  #schedulePing() {
-    if (this.#check !== null || this.#calls === 0)
+  #watchCalls() {
+    if (this.#isChecking || this.#hasEnded)
       return;
+    if (this.#calls === 0) {
+      this.#session.unref();
+      this.#timer?.cancel();
+      return;
+    }
+    this.#session.ref();
     this.#setTimer(QUIET_MS - this.#quietMs, () => {
       if (this.#quietMs >= QUIET_MS)
         this.#ping();
       else
-        this.#schedulePing();
+        this.#watchCalls();
     });
   }
   #ping() {
@@ -10475,20 +10566,15 @@ class NodeHttp2Connection {
     });
   }
   #beginCheck() {
-    const check = promiseWithResolvers();
-    this.#check = check;
+    this.#isChecking = true;
+    this.#session.ref();
     const fail = () => {
-      if (this.#check !== check)
+      if (!this.#isChecking)
         return;
       const silence = `no response to a ping within ${RESPONSE_MS2 / 1000} s`;
       this.destroy(this.#hasConnected ? new Error(silence) : silentServerError(this.origin));
     };
     this.#setTimer(RESPONSE_MS2, () => afterTurn(fail));
-  }
-  #endCheck() {
-    this.#check?.resolve();
-    this.#check = null;
-    this.#timer?.cancel();
   }
   #setTimer(ms, run) {
     this.#timer?.cancel();
@@ -10499,9 +10585,124 @@ function silentServerError(origin) {
   const problem = `${origin} does not respond to a connection`;
   return new HedgerowError("unavailable", `${problem}: check the address and the network`);
 }
-function closedAtOnceError(origin) {
-  const problem = `${origin} has closed a new connection`;
-  return new HedgerowError("unavailable", `${problem}: check the node, or the proxy there`);
+function connectError(origin, reason) {
+  if (errorFromFetch(reason, origin).code === "unavailable")
+    return reason;
+  const message = `${origin} has closed a new connection: check the node, or the proxy there`;
+  return new HedgerowError("unavailable", message, { cause: new FailedHandshake(reason.message) });
+}
+
+// src/client/transport/node-http2-pool.ts
+var NEXT_CONNECTION_MS = 500;
+var MAX_UNCONFIRMED = 4;
+
+class NodeHttp2Pool {
+  clock;
+  origin;
+  tls;
+  #connections = new Set;
+  #waiting = new Set;
+  #timer = null;
+  #isClosed = false;
+  constructor(clock, origin, tls) {
+    this.clock = clock;
+    this.origin = origin;
+    this.tls = tls;
+  }
+  async withConnection(signal, use) {
+    if (signal?.aborted)
+      throw signal.reason;
+    if (this.#isClosed)
+      throw closedClientError();
+    for (const connection of this.#connections)
+      if (connection.isReady)
+        return use(connection);
+    const { promise, resolve, reject } = promiseWithResolvers();
+    const call = {
+      take: (connection) => {
+        this.#remove(call);
+        try {
+          resolve(use(connection));
+        } catch (error) {
+          reject(error);
+        }
+      },
+      fail: (error) => {
+        this.#remove(call);
+        reject(error);
+      }
+    };
+    this.#waiting.add(call);
+    const unfollow = signal && onAbort(signal, () => call.fail(signal.reason));
+    this.#serveWaiting();
+    return await promise.finally(unfollow);
+  }
+  retire() {
+    for (const connection of [...this.#connections])
+      connection.retire();
+    this.#serveWaiting();
+  }
+  close() {
+    this.#isClosed = true;
+    this.#failWaiting(closedClientError());
+    for (const connection of this.#connections)
+      connection.destroy(closedClientError());
+  }
+  #serveWaiting() {
+    for (const connection of this.#connections) {
+      for (const call of this.#waiting) {
+        if (!connection.isReady)
+          break;
+        call.take(connection);
+      }
+    }
+    if (this.#waiting.size === 0)
+      return;
+    for (const connection of this.#connections)
+      connection.pingIfQuiet();
+    if (this.#unconfirmed * MAX_CALLS < this.#waiting.size)
+      this.#connect();
+    this.#timer ??= this.clock.schedule(NEXT_CONNECTION_MS, () => {
+      this.#timer = null;
+      if (this.#unconfirmed < MAX_UNCONFIRMED)
+        this.#connect();
+      this.#serveWaiting();
+    });
+  }
+  get #unconfirmed() {
+    return [...this.#connections].filter(({ hasCapacity }) => hasCapacity).length;
+  }
+  #connect() {
+    try {
+      const added = new NodeHttp2Connection(this.clock, this.origin, this.tls, {
+        onResponse: () => this.#serveWaiting(),
+        onEnd: (connectError) => {
+          this.#connections.delete(added);
+          if (connectError === null)
+            this.#serveWaiting();
+          else
+            this.#failWaiting(connectError);
+        }
+      });
+      this.#connections.add(added);
+    } catch (error) {
+      this.#failWaiting(error);
+    }
+  }
+  #failWaiting(error) {
+    for (const call of this.#waiting)
+      call.fail(error);
+  }
+  #remove(call) {
+    this.#waiting.delete(call);
+    if (this.#waiting.size > 0)
+      return;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+}
+function closedClientError() {
+  return new Error("the client is closed");
 }
 
 // src/client/transport/node-http2-request.ts
@@ -10624,6 +10825,8 @@ function closedError2({ rstCode }) {
 }
 
 // src/client/transport/node-http.ts
+var MIN_RECONNECT_MS = 1000;
+
 class NodeHttp {
   clock;
   tls;
@@ -10633,7 +10836,7 @@ class NodeHttp {
     this.tls = tls;
   }
   send = (request, isStreamed) => {
-    const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
+    const origin = originOf(request.url);
     let server = this.#servers.get(origin);
     if (server === undefined) {
       server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
@@ -10641,6 +10844,7 @@ class NodeHttp {
     }
     return server.send(request, isStreamed);
   };
+  reconnect = (url) => this.#servers.get(originOf(`${url}/`))?.reconnect();
   close() {
     for (const server of this.#servers.values())
       server.close();
@@ -10650,17 +10854,16 @@ class NodeHttp {
 class ServerConnections {
   clock;
   origin;
-  tls;
-  #connections = new Set;
+  #pool;
   #agent;
   #http1;
-  #closed = new AbortController;
   #hasHttp2 = null;
   #probing = null;
+  #reconnectedAt = Number.NEGATIVE_INFINITY;
   constructor(clock, origin, tls) {
     this.clock = clock;
     this.origin = origin;
-    this.tls = tls;
+    this.#pool = new NodeHttp2Pool(clock, origin, tls);
     const Agent = origin.startsWith("https:") ? import_node_https.Agent : import_node_http.Agent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = import_connect_node.createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
@@ -10673,27 +10876,38 @@ class ServerConnections {
       const response = await (hasHttp2 ? this.#sendStreamed(request) : this.#http1(request));
       return { ...response, body: this.#wholeBody(response, request.signal) };
     } catch (error) {
+      if (request.signal?.aborted)
+        throw error;
       this.#hasHttp2 = null;
-      throw request.signal?.aborted ? error : reasonOf2(error);
+      throw reasonOf2(error);
     }
   }
+  reconnect() {
+    if (this.clock.now() < this.#reconnectedAt + MIN_RECONNECT_MS)
+      return;
+    this.#reconnectedAt = this.clock.now();
+    this.#pool.retire();
+    for (const socket of Object.values(this.#agent.freeSockets).flat())
+      socket?.destroy();
+  }
   close() {
-    this.#closed.abort();
-    for (const connection of this.#connections)
-      connection.destroy(closedClientError());
+    this.#pool.close();
     this.#agent.destroy();
   }
   async #sendWhole(request) {
     const { url, method, header, body, signal } = request;
     const bytes = await joined(body);
     const { pathname, search } = new URL(url);
-    const opening = this.#openStream(method, pathname + search, headersOf(header), signal);
-    const { stream, connection } = await unlessAborted(opening, signal);
-    return await new NodeHttp2Request(stream, {
-      signal,
-      onChunk: () => connection.noteAlive(),
-      bodyError: (reason) => this.#bodyError(reason)
-    }).send(bytes);
+    const opened = await this.#openStream(method, pathname + search, headersOf(header), signal);
+    try {
+      return await new NodeHttp2Request(opened.stream, {
+        signal,
+        onChunk: () => opened.connection.noteAlive(),
+        bodyError: (reason) => this.#bodyError(reason)
+      }).send(bytes);
+    } catch (error) {
+      throw this.#refusalError(opened) ?? error;
+    }
   }
   #sendStreamed(request) {
     let opened;
@@ -10705,27 +10919,23 @@ class ServerConnections {
       },
       notifyResponseByteRead: () => opened?.connection.noteAlive()
     };
-    return import_connect_node.createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions })(request);
+    const send = import_connect_node.createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions });
+    return send(request).catch((error) => {
+      throw (opened && this.#refusalError(opened)) ?? error;
+    });
   }
-  async #openStream(method, path, headers, signal) {
-    for (;; ) {
-      const connection = this.#freeConnection();
-      const all = { ...headers, ":method": method, ":path": path };
-      const stream = await connection.openStream(all, signal);
-      if (stream !== null)
-        return { stream, connection };
-    }
+  #openStream(method, path, headers, signal) {
+    const all = { ...headers, ":method": method, ":path": path };
+    return this.#pool.withConnection(signal, (connection) => ({
+      stream: connection.openStream(all),
+      connection
+    }));
   }
-  #freeConnection() {
-    for (const connection of this.#connections)
-      if (connection.takesCalls)
-        return connection;
-    if (this.#closed.signal.aborted)
-      throw closedClientError();
-    const onEnd = () => void this.#connections.delete(added);
-    const added = new NodeHttp2Connection(this.clock, this.origin, this.tls, onEnd);
-    this.#connections.add(added);
-    return added;
+  #refusalError({ stream, connection }) {
+    if (!connection.hasRefused(stream))
+      return null;
+    const problem = `${this.origin} has refused the request, as a stopping node does`;
+    return new HedgerowError("unavailable", `${problem}: try again`);
   }
   #bodyError(reason) {
     return toConnectError(errorFromFetch(reasonOf2(reason), this.origin));
@@ -10745,31 +10955,12 @@ class ServerConnections {
     }
   }
   async #speaksHttp2() {
-    let __stack = [];
     try {
-      const probe = __using(__stack, new Operation(this.clock, "connect", {}, RESPONSE_MS2, this.#closed.signal), 0);
-      const session = import_node_http23.connect(this.origin, this.tls);
-      const speaks = new Promise((resolve, reject) => {
-        session.once("remoteSettings", () => resolve(true));
-        session.once("close", () => resolve(false));
-        session.on("error", (error) => {
-          if (errorFromFetch(error, this.origin).code === "unavailable")
-            reject(error);
-          else
-            resolve(false);
-        });
-      });
-      try {
-        return await probe.race(speaks);
-      } catch (error) {
-        throw HedgerowError.is(error, "timeout") ? silentServerError(this.origin) : error;
-      } finally {
-        session.destroy();
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
+      return await this.#pool.withConnection(undefined, () => true);
+    } catch (error) {
+      if (isError(error) && error.cause instanceof FailedHandshake)
+        return false;
+      throw error;
     }
   }
   async* #wholeBody({ header, body }, signal) {
@@ -10786,8 +10977,8 @@ class ServerConnections {
     }
   }
 }
-function closedClientError() {
-  return new Error("the client is closed");
+function originOf(url) {
+  return url.slice(0, url.indexOf("/", "https://".length));
 }
 async function joined(body) {
   const chunks = [];
@@ -10801,23 +10992,6 @@ function headersOf(header) {
     headers[name] = value;
   });
   return headers;
-}
-function unlessAborted(opening, signal) {
-  if (signal === undefined)
-    return opening;
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    const unfollow = onAbort(signal, abort);
-    if (signal.aborted)
-      abort();
-    const open = (opened) => {
-      if (signal.aborted)
-        opened.stream.close(import_node_http23.constants.NGHTTP2_CANCEL);
-      else
-        resolve(opened);
-    };
-    opening.then(open, reject).finally(unfollow);
-  });
 }
 function reasonOf2(thrown) {
   if (!(thrown instanceof import_connect9.ConnectError))
@@ -10854,7 +11028,7 @@ var NODE = {
   openHttp: (clock, tls) => new NodeHttp(clock, tls),
   openResultShortcut
 };
-var connect5 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+var connect4 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
 var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
 // Annotate the CommonJS export names for ESM import in node:
 0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AddStatePrefixRequestSchema: null, AddStatePrefixResponseSchema: null, AlarmCountsRequestSchema: null, AlarmCountsResponseSchema: null, AlarmPhase: null, AlarmPhaseSchema: null, AlarmStatusSchema: null, AlarmsRequestSchema: null, AlarmsResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ChangeFeedRequestSchema: null, ChangeFeedResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FeedFailureSchema: null, FeedItemSchema: null, FeedItemsOpenedSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, PrefixAlarmsSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PublishRequestSchema: null, PublishResponseSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, Rejected: null, RejectionSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RemoveStatePrefixRequestSchema: null, RemoveStatePrefixResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RetryAlarmsRequestSchema: null, RetryAlarmsResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillLimitsSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StateHandlerSchema: null, StateHandlersSchema: null, StatePrefixesRequestSchema: null, StatePrefixesResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepChangeSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StepInputSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, SubscribeRequestSchema: null, SubscribeResponseSchema: null, TaskFailuresSchema: null, TopicMessageSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchFeedRequestSchema: null, WatchFeedResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, keyState: null, silentLogger: null, textOf: null });

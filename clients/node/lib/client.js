@@ -2649,7 +2649,8 @@ function errorFromFetch(thrown, peer) {
   if (code === "ERR_INVALID_URL") {
     return new HedgerowError("invalid_argument", `${peer} is not an address: give host:port`);
   }
-  if (code !== undefined && (NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
+  const isConnecting = isError(thrown) && "syscall" in thrown && thrown.syscall === "connect";
+  if (code !== undefined && (isConnecting || NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
     return new HedgerowError("unavailable", `${peer} cannot be reached: ${code}`, {
       cause: thrown
     });
@@ -3795,6 +3796,19 @@ function idempotencyOf({ parent, localName }, request) {
   const write = request;
   return allowsId(write) && write.id !== "" ? "idempotent" : "at most once";
 }
+var NEVER_HEDGED = new Set([
+  "acquireLock",
+  "acquireSemaphore",
+  "acquireRun",
+  "renewRun",
+  "keepHold",
+  "attach",
+  "finishDeliveries",
+  "detach"
+]);
+function mayHedge({ localName }, idempotency) {
+  return idempotency !== "at most once" && !NEVER_HEDGED.has(localName);
+}
 function lacksId(method, request) {
   if (!isWrite(method))
     return false;
@@ -3922,6 +3936,7 @@ async function streamEndError(messages) {
 // src/client/claims/grant-wait.ts
 var LONGEST_WAIT_MS = 8000;
 var PROBE_WAIT_MS = 1000;
+var LAST_WAIT_MS = 7000;
 var PAUSE_MS4 = 500;
 
 class GrantWait {
@@ -3949,7 +3964,7 @@ class GrantWait {
     for (;; ) {
       const leftMs = this.#leftMs();
       const longestMs = this.#contact === "probing" ? PROBE_WAIT_MS : LONGEST_WAIT_MS;
-      const call = { leftMs, waitMs: Math.min(longestMs, leftMs) };
+      const call = { leftMs, waitMs: Math.min(longestMs, waitWithin(leftMs)) };
       try {
         return await this.#send(call);
       } catch (error) {
@@ -3979,6 +3994,8 @@ class GrantWait {
     }
   }
   #mayContinue({ leftMs, waitMs }, error) {
+    if (this.options.waitMs === 0)
+      return this.#mayTryAgain(error);
     if (this.#leftMs() < 1 || this.options.signal.aborted || !isTemporary(error))
       return false;
     if (error.code === "not_acquired" && waitMs === leftMs)
@@ -3995,9 +4012,15 @@ class GrantWait {
     this.#contact = isBroken ? "probing" : "none";
     return needsProbe || this.#clock.now() < this.#contactDeadline;
   }
+  #mayTryAgain({ code }) {
+    const hasTime = this.#contact === "none" && this.#clock.now() < this.#contactDeadline;
+    return code === "timeout" && hasTime && this.#previousError === null && !this.options.signal.aborted;
+  }
   #finalError({ leftMs }, error) {
     const wasTooShort = leftMs < PAUSE_MS4 && HedgerowError.is(error, "not_acquired");
     const previous = this.#previousError;
+    if (this.options.waitMs === 0 && previous !== null && error instanceof HedgerowError)
+      return errorAfterUnknownOutcome(error, undefined);
     return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
   }
   #pauseAfter(error) {
@@ -4009,6 +4032,9 @@ class GrantWait {
   #leftMs() {
     return Math.max(0, this.since + this.options.waitMs - this.#clock.now());
   }
+}
+function waitWithin(leftMs) {
+  return leftMs > LONGEST_WAIT_MS ? leftMs - LAST_WAIT_MS : leftMs;
 }
 function hasNodeResponded(error) {
   if (isOutcomeUnknownToClient(error))
@@ -4209,6 +4235,7 @@ class ClientClaims {
       const acquisition = acquireClaim(clients, calls, {
         ...this.#errorOptions(what),
         waitMs: 0,
+        connectTimeoutMs: limits.timeoutMs,
         signal
       });
       return await this.#untilAborted(acquisition, signal);
@@ -4913,11 +4940,13 @@ class LogTime {
 // src/client/transport/node-addresses.ts
 class NodeAddresses {
   urls;
+  reconnect;
   #current = 0;
   byNode = new Map;
   #causes = new WeakSet;
-  constructor(urls) {
+  constructor(urls, reconnect = () => {}) {
     this.urls = urls;
+    this.reconnect = reconnect;
   }
   get current() {
     return this.urls[this.#current];
@@ -5055,6 +5084,33 @@ class PositionReads {
 // src/client/transport/retrier.ts
 import { create as create4, isMessage as isMessage2 } from "@bufbuild/protobuf";
 import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
+
+// src/client/transport/hedged-attempt.ts
+var MAX_HEDGES = 3;
+function hedgedAttempt(clock, attempt, hedging) {
+  return new Promise((resolve, reject) => {
+    let timer;
+    const succeed = (response) => {
+      timer?.cancel();
+      resolve(response);
+    };
+    const fail = (error) => {
+      timer?.cancel();
+      reject(error);
+    };
+    const planHedge = (earlier) => {
+      const delayMs = earlier < MAX_HEDGES ? hedging.delayMs() : null;
+      if (delayMs === null)
+        return;
+      timer = clock.schedule(delayMs, () => {
+        hedging.send().then(succeed, (error) => hedging.isDecision(error) && fail(error));
+        planHedge(earlier + 1);
+      });
+    };
+    planHedge(0);
+    attempt.then(succeed, fail);
+  });
+}
 
 // src/client/transport/sharing/shared-attempt.ts
 import { durationFromMs as durationFromMs3, durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
@@ -5205,7 +5261,7 @@ class Retrier {
     this.sender = sender;
   }
   async run(operation, send, rules) {
-    const { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity } = rules;
+    const { idempotency, retries, request, hasEffect = false } = rules;
     const { clock } = this.runtime;
     let hadUnknownOutcome = false;
     let url = rules.firstUrl ?? this.addresses.current;
@@ -5215,11 +5271,27 @@ class Retrier {
         const { ended } = operation;
         if (ended !== null)
           throw new NotSent(ended);
-        const timeoutMs = attempt < retries ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs) : operation.remainingMs();
-        return await send(url, timeoutMs);
+        if (attempt >= retries)
+          return await send(url, operation.remainingMs());
+        const sent = send(url, this.#attemptMs(operation, rules));
+        if (!rules.mayHedge || this.addresses.urls.length > 1)
+          return await sent;
+        return await hedgedAttempt(clock, sent, {
+          delayMs: () => attempt < retries ? this.#hedgeDelayMs(operation, rules) : null,
+          send: async () => {
+            operation.check();
+            attempt++;
+            hadUnknownOutcome ||= idempotency === "idempotent";
+            this.addresses.reconnect(url);
+            return await send(url, operation.remainingMs());
+          },
+          isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read"))
+        });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
         const error = isSent ? operation.ended ?? attemptError(failureOf(thrown), request, url) : thrown.reason;
+        if (isSent && error.code === "timeout")
+          this.addresses.reconnect(url);
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered)
           attempt = 0;
@@ -5249,11 +5321,16 @@ class Retrier {
     const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
     return operation.ended === null && neededMs < remainingMs;
   }
-  #attemptMs(idempotency, operation, waitMs, maxMs) {
+  #attemptMs(operation, rules) {
+    const { idempotency, request } = rules;
     const remainingMs = operation.remainingMs();
-    if (idempotency === "at most once" || this.addresses.urls.length === 1)
-      return remainingMs;
-    return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
+    const endsEarly = this.addresses.urls.length > 1 || request === undefined;
+    return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
+  }
+  #hedgeDelayMs(operation, rules) {
+    const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
+    const delayMs = shareMs(remainingMs, rules);
+    return delayMs + MIN_RETRY_MS < remainingMs ? delayMs : null;
   }
   #pauseMs(attempt, { retryDelayMs = 0 }) {
     const round = attempt - (this.addresses.urls.length - 1);
@@ -5285,6 +5362,10 @@ class Retrier {
     });
     await Promise.allSettled(requests);
   }
+}
+function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
+  const waitMs = waitMsOf(request);
+  return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
   const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
@@ -5791,7 +5872,14 @@ class Calls {
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
-    const rules = { idempotency, retries, request, hasEffect, maxAttemptMs };
+    const rules = {
+      idempotency,
+      retries,
+      request,
+      hasEffect,
+      maxAttemptMs,
+      mayHedge: mayHedge(method, idempotency)
+    };
     const response = await this.#retrier.run(operation, call, rules);
     options.onHeader?.(response.header);
     if (response.trailer)
@@ -8166,7 +8254,7 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     logger.warn("an address has a user or password, which no node reads: give the option token");
   const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
   const send = withAttachmentHeader(http?.send ?? checked.http, attached);
-  const addresses = new NodeAddresses(urls);
+  const addresses = new NodeAddresses(urls, http?.reconnect);
   const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
   const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
   const checker = new RequestChecker(null);

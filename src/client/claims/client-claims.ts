@@ -174,6 +174,7 @@ export class ClientClaims {
     const acquisition = acquireClaim(clients, calls, {
       ...this.#errorOptions(what),
       waitMs: 0,
+      connectTimeoutMs: limits.timeoutMs,
       signal,
     });
     return await this.#untilAborted(acquisition, signal);

@@ -2,7 +2,11 @@ import { HedgerowError } from "../../errors.ts";
 import { NEVER_MS } from "../../rpc/proxy-error.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import { isOutcomeUnknownToClient, mayRepeat } from "../transport/retry-rules.ts";
+import {
+  errorAfterUnknownOutcome,
+  isOutcomeUnknownToClient,
+  mayRepeat,
+} from "../transport/retry-rules.ts";
 import type { BatchableAcquisition } from "../transport/sharing/call-kinds.ts";
 import { CancelableWait } from "./cancelable-wait.ts";
 import {
@@ -19,6 +23,8 @@ import { grantByStream, OLDER_RELEASE_REFUSALS } from "./older-releases.ts";
 const LONGEST_WAIT_MS = 8_000;
 /** Wait of a call that finds out whether any node responds, in milliseconds. It is short, since the caller's error is overdue. */
 const PROBE_WAIT_MS = 1_000;
+/** The last milliseconds of a wait get a call of their own. The call before may time out on a silent connection. */
+const LAST_WAIT_MS = 7_000;
 /** Pause after a refusal that did not wait, such as that of an owner whose earlier run was killed, in milliseconds. */
 const PAUSE_MS = 500;
 
@@ -82,7 +88,7 @@ export class GrantWait {
     for (;;) {
       const leftMs = this.#leftMs();
       const longestMs = this.#contact === "probing" ? PROBE_WAIT_MS : LONGEST_WAIT_MS;
-      const call = { leftMs, waitMs: Math.min(longestMs, leftMs) };
+      const call = { leftMs, waitMs: Math.min(longestMs, waitWithin(leftMs)) };
       try {
         return await this.#send(call);
       } catch (error) {
@@ -113,6 +119,7 @@ export class GrantWait {
 
   /** Records what the error shows of the nodes and of the owner's permit. Returns whether another call follows. */
   #mayContinue({ leftMs, waitMs }: WaitCall, error: HedgerowError): boolean {
+    if (this.options.waitMs === 0) return this.#mayTryAgain(error);
     // Timers may fire a little early.
     if (this.#leftMs() < 1 || this.options.signal.aborted || !isTemporary(error)) return false;
     if (error.code === "not_acquired" && waitMs === leftMs) return false;
@@ -126,10 +133,20 @@ export class GrantWait {
     return needsProbe || this.#clock.now() < this.#contactDeadline;
   }
 
+  /** A try gets a second call after a timeout, since its connection may be silent. */
+  #mayTryAgain({ code }: HedgerowError): boolean {
+    const hasTime = this.#contact === "none" && this.#clock.now() < this.#contactDeadline;
+    return (
+      code === "timeout" && hasTime && this.#previousError === null && !this.options.signal.aborted
+    );
+  }
+
   /** A previous `already_held` says more than the `not_acquired` of a last call with almost no time. */
   #finalError({ leftMs }: WaitCall, error: unknown): unknown {
     const wasTooShort = leftMs < PAUSE_MS && HedgerowError.is(error, "not_acquired");
     const previous = this.#previousError;
+    if (this.options.waitMs === 0 && previous !== null && error instanceof HedgerowError)
+      return errorAfterUnknownOutcome(error, undefined);
     return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
   }
 
@@ -143,6 +160,10 @@ export class GrantWait {
   #leftMs(): number {
     return Math.max(0, this.since + this.options.waitMs - this.#clock.now());
   }
+}
+
+function waitWithin(leftMs: number): number {
+  return leftMs > LONGEST_WAIT_MS ? leftMs - LAST_WAIT_MS : leftMs;
 }
 
 /** `cause` has the last attempt's error if an earlier attempt's outcome is unknown. */

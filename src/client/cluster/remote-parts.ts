@@ -92,7 +92,7 @@ export function createRemoteParts(
 
   const http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
   const send = withAttachmentHeader(http?.send ?? checked.http, attached);
-  const addresses = new NodeAddresses(urls);
+  const addresses = new NodeAddresses(urls, http?.reconnect);
   const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
   const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
   const checker = new RequestChecker(null);

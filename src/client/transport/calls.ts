@@ -41,6 +41,7 @@ import {
   isOutcomeUnknownToClient,
   isWrite,
   lacksId,
+  mayHedge,
   mayRepeat,
 } from "./retry-rules.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
@@ -292,7 +293,14 @@ export class Calls {
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
-    const rules = { idempotency, retries, request, hasEffect, maxAttemptMs };
+    const rules = {
+      idempotency,
+      retries,
+      request,
+      hasEffect,
+      maxAttemptMs,
+      mayHedge: mayHedge(method, idempotency),
+    };
     const response = await this.#retrier.run(operation, call, rules);
     options.onHeader?.(response.header);
     if (response.trailer) options.onTrailer?.(response.trailer);

@@ -5,8 +5,11 @@ export class NodeAddresses {
   readonly byNode = new Map<string, string>();
   readonly #causes = new WeakSet<Error>();
 
-  /** `urls`: HTTP listeners, at least one. */
-  constructor(readonly urls: readonly string[]) {}
+  /** `urls`: HTTP listeners, at least one. `reconnect`: see `OpenHttp`; `fetch` has no such function. */
+  constructor(
+    readonly urls: readonly string[],
+    readonly reconnect: (url: string) => void = () => {},
+  ) {}
 
   get current(): string {
     return this.urls[this.#current] as string;

@@ -1,5 +1,5 @@
 import { Agent as HttpAgent } from "node:http";
-import { type ClientHttp2Stream, connect, constants, type OutgoingHttpHeaders } from "node:http2";
+import type { ClientHttp2Stream, OutgoingHttpHeaders } from "node:http2";
 import { Agent as HttpsAgent } from "node:https";
 import { ConnectError } from "@connectrpc/connect";
 import type {
@@ -10,12 +10,15 @@ import type {
 import { createNodeHttpClient } from "@connectrpc/connect-node";
 import { HedgerowError, isError } from "../../errors.ts";
 import { errorFromFetch, toConnectError } from "../../rpc/errors.ts";
-import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ConnectTls, OpenHttp } from "../connect-options.ts";
-import { NodeHttp2Connection, RESPONSE_MS, silentServerError } from "./node-http2-connection.ts";
+import { FailedHandshake, type NodeHttp2Connection } from "./node-http2-connection.ts";
+import { NodeHttp2Pool } from "./node-http2-pool.ts";
 import { NodeHttp2Request } from "./node-http2-request.ts";
+
+/** Minimum milliseconds between two reconnects, since many calls may time out at a node that is only slow. */
+const MIN_RECONNECT_MS = 1_000;
 
 /** Sends requests by HTTP/2, or by HTTP/1.1 to servers without it. Idle connections do not keep a process alive. */
 export class NodeHttp implements OpenHttp {
@@ -30,7 +33,7 @@ export class NodeHttp implements OpenHttp {
     request: UniversalClientRequest,
     isStreamed: boolean,
   ): Promise<UniversalClientResponse> => {
-    const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
+    const origin = originOf(request.url);
     let server = this.#servers.get(origin);
     if (server === undefined) {
       server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
@@ -38,6 +41,8 @@ export class NodeHttp implements OpenHttp {
     }
     return server.send(request, isStreamed);
   };
+
+  readonly reconnect = (url: string): void => this.#servers.get(originOf(`${url}/`))?.reconnect();
 
   close(): void {
     for (const server of this.#servers.values()) server.close();
@@ -51,20 +56,20 @@ interface OpenedStream {
 
 /** The connections to one server. */
 class ServerConnections {
-  /** As many HTTP/2 connections as the calls need. */
-  readonly #connections = new Set<NodeHttp2Connection>();
+  readonly #pool: NodeHttp2Pool;
   readonly #agent: HttpAgent;
   readonly #http1: UniversalClientFn;
-  readonly #closed = new AbortController();
   /** Null while the server's protocol is unknown. */
   #hasHttp2: boolean | null = null;
   #probing: Promise<boolean> | null = null;
+  #reconnectedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly clock: Clock,
     private readonly origin: string,
-    private readonly tls: ConnectTls,
+    tls: ConnectTls,
   ) {
+    this.#pool = new NodeHttp2Pool(clock, origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
@@ -80,14 +85,21 @@ class ServerConnections {
       const response = await (hasHttp2 ? this.#sendStreamed(request) : this.#http1(request));
       return { ...response, body: this.#wholeBody(response, request.signal) };
     } catch (error) {
+      if (request.signal?.aborted) throw error;
       this.#hasHttp2 = null; // another server may listen there next
-      throw request.signal?.aborted ? error : reasonOf(error);
+      throw reasonOf(error);
     }
   }
 
+  reconnect(): void {
+    if (this.clock.now() < this.#reconnectedAt + MIN_RECONNECT_MS) return;
+    this.#reconnectedAt = this.clock.now();
+    this.#pool.retire();
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+  }
+
   close(): void {
-    this.#closed.abort();
-    for (const connection of this.#connections) connection.destroy(closedClientError());
+    this.#pool.close();
     this.#agent.destroy();
   }
 
@@ -95,13 +107,16 @@ class ServerConnections {
     const { url, method, header, body, signal } = request;
     const bytes = await joined(body);
     const { pathname, search } = new URL(url);
-    const opening = this.#openStream(method, pathname + search, headersOf(header), signal);
-    const { stream, connection } = await unlessAborted(opening, signal);
-    return await new NodeHttp2Request(stream, {
-      signal,
-      onChunk: () => connection.noteAlive(),
-      bodyError: (reason) => this.#bodyError(reason),
-    }).send(bytes);
+    const opened = await this.#openStream(method, pathname + search, headersOf(header), signal);
+    try {
+      return await new NodeHttp2Request(opened.stream, {
+        signal,
+        onChunk: () => opened.connection.noteAlive(),
+        bodyError: (reason) => this.#bodyError(reason),
+      }).send(bytes);
+    } catch (error) {
+      throw this.#refusalError(opened) ?? error;
+    }
   }
 
   #sendStreamed(request: UniversalClientRequest): Promise<UniversalClientResponse> {
@@ -114,30 +129,30 @@ class ServerConnections {
       },
       notifyResponseByteRead: () => opened?.connection.noteAlive(),
     };
-    return createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions })(request);
+    const send = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions });
+    return send(request).catch((error: unknown) => {
+      throw (opened && this.#refusalError(opened)) ?? error;
+    });
   }
 
-  async #openStream(
+  #openStream(
     method: string,
     path: string,
     headers: OutgoingHttpHeaders,
     signal: AbortSignal | undefined,
   ): Promise<OpenedStream> {
-    for (;;) {
-      const connection = this.#freeConnection();
-      const all = { ...headers, ":method": method, ":path": path };
-      const stream = await connection.openStream(all, signal);
-      if (stream !== null) return { stream, connection };
-    }
+    const all = { ...headers, ":method": method, ":path": path };
+    return this.#pool.withConnection(signal, (connection) => ({
+      stream: connection.openStream(all),
+      connection,
+    }));
   }
 
-  #freeConnection(): NodeHttp2Connection {
-    for (const connection of this.#connections) if (connection.takesCalls) return connection;
-    if (this.#closed.signal.aborted) throw closedClientError();
-    const onEnd = () => void this.#connections.delete(added);
-    const added = new NodeHttp2Connection(this.clock, this.origin, this.tls, onEnd);
-    this.#connections.add(added);
-    return added;
+  /** Null if the server may have processed the failed stream. */
+  #refusalError({ stream, connection }: OpenedStream): HedgerowError | null {
+    if (!connection.hasRefused(stream)) return null;
+    const problem = `${this.origin} has refused the request, as a stopping node does`;
+    return new HedgerowError("unavailable", `${problem}: try again`);
   }
 
   #bodyError(reason: unknown): ConnectError {
@@ -157,22 +172,11 @@ class ServerConnections {
 
   /** Sends no request, so any failure means that nothing was done. */
   async #speaksHttp2(): Promise<boolean> {
-    using probe = new Operation(this.clock, "connect", {}, RESPONSE_MS, this.#closed.signal);
-    const session = connect(this.origin, this.tls);
-    const speaks = new Promise<boolean>((resolve, reject) => {
-      session.once("remoteSettings", () => resolve(true));
-      session.once("close", () => resolve(false));
-      session.on("error", (error) => {
-        if (errorFromFetch(error, this.origin).code === "unavailable") reject(error);
-        else resolve(false);
-      });
-    });
     try {
-      return await probe.race(speaks);
+      return await this.#pool.withConnection(undefined, () => true);
     } catch (error) {
-      throw HedgerowError.is(error, "timeout") ? silentServerError(this.origin) : error;
-    } finally {
-      session.destroy();
+      if (isError(error) && error.cause instanceof FailedHandshake) return false;
+      throw error;
     }
   }
 
@@ -191,8 +195,9 @@ class ServerConnections {
   }
 }
 
-function closedClientError(): Error {
-  return new Error("the client is closed");
+/** `url` must have a path. */
+function originOf(url: string): string {
+  return url.slice(0, url.indexOf("/", "https://".length));
 }
 
 async function joined(body: UniversalClientRequest["body"]): Promise<Uint8Array> {
@@ -207,24 +212,6 @@ function headersOf(header: Headers): OutgoingHttpHeaders {
     headers[name] = value;
   });
   return headers;
-}
-
-/** Rejects when the signal aborts, since a connection may take long. A stream that opens later is closed. */
-function unlessAborted(
-  opening: Promise<OpenedStream>,
-  signal: AbortSignal | undefined,
-): Promise<OpenedStream> {
-  if (signal === undefined) return opening;
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    const unfollow = onAbort(signal, abort);
-    if (signal.aborted) abort();
-    const open = (opened: OpenedStream) => {
-      if (signal.aborted) opened.stream.close(constants.NGHTTP2_CANCEL);
-      else resolve(opened);
-    };
-    opening.then(open, reject).finally(unfollow);
-  });
 }
 
 /** Node's own error within connect-node's, whose code does not show whether the request was sent. */

@@ -13,6 +13,7 @@ import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 import type { AttemptSender } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
+import { hedgedAttempt } from "./hedged-attempt.ts";
 import type { NodeAddresses } from "./node-addresses.ts";
 import { attemptError } from "./older-releases.ts";
 import {
@@ -45,7 +46,9 @@ interface AttemptRules {
   readonly request?: Message;
   /** Whether an attempt that the caller interrupts may still take effect. Default false. */
   readonly hasEffect?: boolean;
-  /** Maximum milliseconds of an attempt, if the call can be retried at another address. Default: no limit. */
+  /** Whether a client with one address sends the request again beside a slow attempt. Default false. */
+  readonly mayHedge?: boolean;
+  /** Maximum milliseconds of an attempt, until a retry at another address or a hedge. Default: no limit. */
   readonly maxAttemptMs?: number;
   /** Time by the client's clock before which a retry must begin. Unlike a deadline, it ends no attempt. Default: none. */
   readonly retryUntil?: number;
@@ -73,7 +76,7 @@ export class Retrier {
     send: (url: string, timeoutMs: number) => Promise<T>,
     rules: AttemptRules,
   ): Promise<T> {
-    const { idempotency, retries, request, hasEffect = false, maxAttemptMs = Infinity } = rules;
+    const { idempotency, retries, request, hasEffect = false } = rules;
     const { clock } = this.runtime;
     let hadUnknownOutcome = false;
     let url = rules.firstUrl ?? this.addresses.current;
@@ -82,16 +85,26 @@ export class Retrier {
       try {
         const { ended } = operation;
         if (ended !== null) throw new NotSent(ended);
-        const timeoutMs =
-          attempt < retries
-            ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs)
-            : operation.remainingMs();
-        return await send(url, timeoutMs);
+        if (attempt >= retries) return await send(url, operation.remainingMs());
+        const sent = send(url, this.#attemptMs(operation, rules));
+        if (!rules.mayHedge || this.addresses.urls.length > 1) return await sent;
+        return await hedgedAttempt(clock, sent, {
+          delayMs: () => (attempt < retries ? this.#hedgeDelayMs(operation, rules) : null),
+          send: async () => {
+            operation.check();
+            attempt++;
+            hadUnknownOutcome ||= idempotency === "idempotent";
+            this.addresses.reconnect(url);
+            return await send(url, operation.remainingMs());
+          },
+          isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read")),
+        });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
         const error = isSent
           ? (operation.ended ?? attemptError(failureOf(thrown), request, url))
           : thrown.reason;
+        if (isSent && error.code === "timeout") this.addresses.reconnect(url);
         // `unavailable` means that the attempt never reached a node, however long it took.
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered) attempt = 0;
@@ -130,18 +143,23 @@ export class Retrier {
 
   /**
    * Timeout of one attempt: leaves time to call another node. An "at most once" call gets all the time, since it is not
-   * repeated after a timeout. `waitMs`: how long the node may
-   * wait before it responds.
+   * repeated after a timeout. With one address only a stream ends early, since it has no hedges.
    */
-  #attemptMs(
-    idempotency: Idempotency,
-    operation: Operation,
-    waitMs: number,
-    maxMs: number,
-  ): number {
+  #attemptMs(operation: Operation, rules: AttemptRules): number {
+    const { idempotency, request } = rules;
     const remainingMs = operation.remainingMs();
-    if (idempotency === "at most once" || this.addresses.urls.length === 1) return remainingMs;
-    return Math.min(remainingMs, maxMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
+    const endsEarly = this.addresses.urls.length > 1 || request === undefined;
+    return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
+  }
+
+  /** A hedge leaves when a client with several addresses would call the next. */
+  #hedgeDelayMs(operation: Operation, rules: AttemptRules): number | null {
+    const remainingMs = Math.min(
+      MAX_STREAM_TIMEOUT_MS,
+      operation.remainingMs() - this.options.graceMs,
+    );
+    const delayMs = shareMs(remainingMs, rules);
+    return delayMs + MIN_RETRY_MS < remainingMs ? delayMs : null;
   }
 
   /** The first retries go to other nodes at once. Pauses begin when all nodes have been tried. */
@@ -185,6 +203,12 @@ export class Retrier {
     });
     await Promise.allSettled(requests); // a node that does not respond cannot be the wanted leader
   }
+}
+
+/** The part of a call's remaining milliseconds after which its node counts as silent. */
+function shareMs(remainingMs: number, { request, maxAttemptMs = Infinity }: AttemptRules): number {
+  const waitMs = waitMsOf(request);
+  return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 
 /** Milliseconds that a request for a lock or permit lets the node wait. */

@@ -91,6 +91,23 @@ export function idempotencyOf({ parent, localName }: DescMethod, request: unknow
   return allowsId(write) && write.id !== "" ? "idempotent" : "at most once";
 }
 
+/** A second request could get a second grant, or the caller has its own rules for further requests. */
+const NEVER_HEDGED: ReadonlySet<string> = new Set<Method>([
+  "acquireLock",
+  "acquireSemaphore",
+  "acquireRun",
+  "renewRun",
+  "keepHold",
+  "attach",
+  "finishDeliveries",
+  "detach",
+]);
+
+/** Whether several requests of one unary call may be in flight. */
+export function mayHedge({ localName }: DescMethod, idempotency: Idempotency): boolean {
+  return idempotency !== "at most once" && !NEVER_HEDGED.has(localName);
+}
+
 /** Whether the request is a write that has no id, and is safe to repeat with one. */
 export function lacksId(method: DescMethod, request: unknown): boolean {
   if (!isWrite(method)) return false;

@@ -47,10 +47,10 @@ export const PAGES: readonly Case[] = READS.flatMap(({ call, request, field, ite
       steps: [
         { call, key: "k/" },
         { request, as: "first", respond: "nothing" },
-        { passMs: 1_000 },
+        { passMs: 900 },
         { respondTo: "first", respond: page(["k/a", "k/b"], "second") },
         { request, as: "second", respond: "nothing" },
-        { passMs: 1_000 },
+        { passMs: 900 },
         { respondTo: "second", respond: page(["k/c"], "") },
         { returns },
       ],

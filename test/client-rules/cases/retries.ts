@@ -1,6 +1,7 @@
 // "What is repeated" and "The next address" of src/client/DESIGN.md.
 import { ERROR_CODES, type ErrorCode } from "../../../src/errors.ts";
 import type { Case, Step } from "../case.ts";
+import { ONE_ADDRESS } from "./one-address.ts";
 import {
   AT_MOST_ONCE,
   found,
@@ -278,4 +279,10 @@ const ADDRESSES: readonly Case[] = [
   },
 ];
 
-export const RETRIES: readonly Case[] = [...BY_CODE, ...PROXIES, ...PAUSES, ...ADDRESSES];
+export const RETRIES: readonly Case[] = [
+  ...BY_CODE,
+  ...PROXIES,
+  ...PAUSES,
+  ...ADDRESSES,
+  ...ONE_ADDRESS,
+];

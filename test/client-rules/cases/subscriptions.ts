@@ -54,11 +54,13 @@ const CONFIRMATIONS: readonly Case[] = [
     ],
   },
   {
-    name: "without a confirmation, subscribe fails with timeout",
+    name: "without a confirmation, subscribe is retried after half of its time, and fails with timeout",
+    client: { timeoutMs: 2_000 },
     steps: [
       { call: "subscribe", key: "t" },
-      { request: "Subscribe", as: "t", respond: "opened" },
-      { fails: "timeout", afterMs: { min: 10_000, max: 10_500 } },
+      { request: "Subscribe", respond: "opened" },
+      { request: "Subscribe", as: "t", afterMs: { min: 1_000, max: 1_300 }, respond: "opened" },
+      { fails: "timeout", afterMs: { min: 900, max: 1_250 } },
       [{ aborts: "t", afterMs: 0 }, { passMs: 20_000 }],
     ],
   },

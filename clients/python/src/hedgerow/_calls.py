@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import math
 from collections.abc import Awaitable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Generic, cast
@@ -14,9 +15,11 @@ from ._clock import backoff, now
 from ._connection import Connection, Method
 from ._errors import HedgerowError, closed_error
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._hedged_attempts import HedgedAttempts
 from ._log_time import LogTime
 from ._loop_thread import LoopThread
 from ._older import uncomparable_version_error
+from ._per_loop import PerLoop
 from ._queued_call import grace_of
 from ._retry_rules import (
     Idempotency,
@@ -29,6 +32,7 @@ from ._retry_rules import (
 from ._service import Request, Response, Service
 from ._signal import Signal, interrupted_by
 from ._timers import sleep
+from ._wire_errors import not_sent_error
 
 FIRST_PAUSE, LONGEST_PAUSE = 0.05, 1
 """Seconds between two attempts. The first pause hides a short fault, and the longest spares a node that recovers."""
@@ -47,6 +51,8 @@ _MAX_WRITE_ATTEMPT = 15
 _MAX_EXPIRED_WRITES = 3
 """Maximum `expired` errors of one write. It gets a new `valid_until` only if all its attempts had no effect."""
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
+_NEVER_HEDGED = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
+"""A second acquisition could get a second grant, and renewals overlap by their own rules."""
 MAX_DURATION = 24 * 86_400
 """Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
 CLOSE_POLL = 0.01
@@ -74,6 +80,12 @@ class _Call(Generic[Request, Response]):
         cast(Any, self.request).valid_until = time
         self.needs_valid_until = False
 
+    def next_hedge_time(self) -> float:
+        """Infinite if no time is left for a hedge."""
+        time = now()
+        time += min(share_of(self.deadline - time), _MAX_WRITE_ATTEMPT if self.is_write else math.inf)
+        return time if time + _MIN_RETRY < self.deadline else math.inf
+
 
 class Calls:
     """All calls of a client. They share one current address."""
@@ -88,6 +100,7 @@ class Calls:
         """The calls for which `close` waits."""
         self._connections = connections
         self._log_time = LogTime()
+        self._hedged = PerLoop(HedgedAttempts)
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def call(
@@ -177,7 +190,7 @@ class Calls:
 
     def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
         """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
-        return remaining if len(self._connections) == 1 else min(remaining, max(remaining / 2, wait + _MIN_ATTEMPT))
+        return remaining if len(self._connections) == 1 else share_of(remaining, wait)
 
     def retry_delay(self, error: HedgerowError, earlier_failures: int) -> float:
         """Seconds before the next attempt. The first round over the addresses has no back-off."""
@@ -224,12 +237,26 @@ class Calls:
                 if call.needs_valid_until:
                     call.set_valid_until(self._log_time.valid_until() or await self._fetch_valid_until(call.deadline))
                 try:
-                    return self._accept(call, await self.attempt(call.method, call.request, self._next_timeout(call)))
+                    return self._accept(call, await self._hedged_attempt(call))
                 except HedgerowError as error:
                     if not self._plan_retry(call, error):
                         raise
         finally:
             self.in_progress.discard(call)
+
+    def _hedged_attempt(self, call: _Call[Request, Response]) -> Awaitable[Response]:
+        """With one address a hedge leaves when a client with several would call the next."""
+        attempt = self.attempt(call.method, call.request, self._next_timeout(call))
+        if len(self._connections) > 1 or call.idempotency == "at_most_once" or isinstance(call.request, _NEVER_HEDGED):
+            return attempt
+        return self._hedged.get().run(attempt, lambda: self._send_hedge(call), call.next_hedge_time)
+
+    async def _send_hedge(self, call: _Call[Request, Response]) -> Response:
+        if now() >= call.deadline:  # the process was blocked
+            raise not_sent_error(self.connection.address)
+        call.had_unknown_outcome |= call.idempotency == "idempotent"
+        self.connection.reconnect()
+        return await self.attempt(call.method, call.request, self._next_timeout(call))
 
     def _attempt_blocking(self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop) -> Response:
         connection, sent_at, timeout = self.connection, now(), min(self._next_timeout(call), _MAX_BLOCKING_ATTEMPT)
@@ -262,6 +289,7 @@ class Calls:
         if unsupported := uncomparable_version_error(connection.address, error, _conditions_of(request).values()):
             raise unsupported from None
         if error.code == "timeout":
+            connection.reconnect()  # its other connections may be silent too
             problem, due_at = f"the call to {connection.address} has timed out", sent_at + timeout + grace_of(timeout)
             if blocked := self.blocks.timeout_error(sent_at, due_at, problem):
                 raise blocked from None
@@ -302,6 +330,11 @@ class Calls:
             if is_transient(error):
                 raise
         return self._log_time.valid_until()
+
+
+def share_of(remaining: float, wait: float = 0) -> float:
+    """The part of a call's remaining seconds after which its node counts as silent."""
+    return min(remaining, max(remaining / 2, wait + _MIN_ATTEMPT))
 
 
 def has_time_for_retry(pause: float, deadline: float) -> bool:

@@ -29,6 +29,8 @@ DEFAULT_LEASE = 10
 
 _MAX_WAIT = 8
 """Maximum seconds that one call waits. Proxies end requests that are idle for longer."""
+_LAST_WAIT = 7
+"""The last seconds of a wait get a call of their own. The call before may time out on a silent connection."""
 _DEADLINE_GRACE = 0.25
 """Seconds for which a wait outlasts its timeout, since the node's response may be on its way."""
 _MIN_RESPONSE_TIMEOUT = 1
@@ -146,7 +148,8 @@ class Claims:
         """
         while True:
             sent_at = now()
-            seconds = min(_MAX_WAIT, max(0, wait.deadline - sent_at))
+            remaining = max(0, wait.deadline - sent_at)
+            seconds = min(_MAX_WAIT, remaining - _LAST_WAIT) if remaining > _MAX_WAIT else remaining
             try:
                 grant = await self._await_grant(requests, seconds, waited=sent_at - wait.since)
                 return await self._confirm(requests, Claim(requests.what, grant, sent_at, self._calls.blocks))

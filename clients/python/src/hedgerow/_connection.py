@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 import pyqwest
 
 from ._arguments import check_type
+from ._clock import now
 from ._errors import HedgerowError, message_of
 from ._fork import check_process
 from ._queued_call import grace_of
@@ -30,6 +31,8 @@ Token = str | Callable[[], str | None] | None
 
 STREAM_IDLE_TIMEOUT = 12
 """Seconds without a message after which a stream counts as broken. Heartbeats come every 8."""
+_MIN_RECONNECT_INTERVAL = 1
+"""Minimum seconds between two reconnects, since many calls may time out at a node that is only slow."""
 
 
 class Method(Protocol[_Request_contra, _Result_co]):
@@ -76,12 +79,13 @@ class Connection:
             # An explicit proxy that excludes the host turns off the environment's proxy.
             "proxy": pyqwest.Proxy(address, no_proxy=host) if is_loopback(host) else None,
             "connect_timeout": 5,
-            "pool_idle_timeout": 5,  # a node closes idle connections after 10 seconds
+            "pool_idle_timeout": 5,  # shorter than the time for which a stopping pod still serves
             "pool_max_idle_per_host": 64,
             "use_system_dns": True,
             "follow_redirects": False,
         }
         self._service: Service | None = None
+        self._may_reconnect_at = -math.inf
 
     async def call(
         self,
@@ -122,6 +126,12 @@ class Connection:
         shared = self._shared_requests(service, loop)
         return send_alone(timeout) if shared is None else shared.call_blocking(request, headers, timeout, send_alone)
 
+    def reconnect(self) -> None:
+        """Gives later requests new connections, which a Service may lead to another pod."""
+        if self._service is not None and now() >= self._may_reconnect_at:
+            self._may_reconnect_at = now() + _MIN_RECONNECT_INTERVAL
+            self._service.connect()
+
     def withdraw(self, wait_id: str) -> bool:
         return self._shared is not None and self._shared.withdraw(wait_id)
 
@@ -149,7 +159,7 @@ class Connection:
         raise HedgerowError("outcome_unknown", f"{self.address} ended the stream")
 
     async def close(self) -> None:
-        self.shares_requests = False
+        self.shares_requests, self._may_reconnect_at = False, math.inf
         if self._shared is not None and self._shared.loop is asyncio.get_running_loop():
             await self._shared.close()
         if self._service is not None:

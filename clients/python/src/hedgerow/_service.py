@@ -27,10 +27,15 @@ class Service(HedgerowServiceClient):
 
     def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
         self.address = address
-        self.blocking = BlockingService(address, transport_options)
-        self._transport = pyqwest.HTTPTransport(**transport_options)
+        self._transport_options = transport_options
+        self.connect()
+
+    def connect(self) -> None:
+        """Creates new transports. Earlier ones close their connections when their last requests have ended."""
+        self.blocking = BlockingService(self.address, self._transport_options)
+        self._transport = pyqwest.HTTPTransport(**self._transport_options)
         self._http = pyqwest.Client(self._transport)
-        super().__init__(address, http_client=self._http, send_compression=None, accept_compression=())
+        super().__init__(self.address, http_client=self._http, send_compression=None, accept_compression=())
 
     async def execute_unary(
         self,

@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator
 
 from ._calls import has_time_for_retry
+from ._calls import share_of
 from ._clock import now
 from ._connection import Connection
 from ._errors import HedgerowError
@@ -52,7 +53,7 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
     def _first_timeout(self) -> float | None:
         if self.is_confirmed or self._give_up_at is None:
             return None
-        return self.streams.calls.attempt_timeout(max(0.001, self._give_up_at - now()))
+        return share_of(max(0.001, self._give_up_at - now()))
 
     def _read(self) -> bool:
         """Returns False if the consumer must wait."""

@@ -1,6 +1,11 @@
 // What the HTTP/2 transport does when a server freezes or leaves, on a manual clock. Runs on Node and Bun.
 import { once } from "node:events";
-import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import {
+  constants,
+  createServer,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
 import { type AddressInfo, connect, createServer as createRelay, type Socket } from "node:net";
 import { bytesOf } from "../../../../../src/client/transport/http-client.ts";
 import { NodeHttp } from "../../../../../src/client/transport/node-http.ts";
@@ -30,6 +35,7 @@ export class World implements Disposable {
       world.paths.push(path);
       stream.on("error", () => {}).resume();
       if (path === "/wait") world.waiting.push(stream);
+      else if (path === "/refuse") stream.close(constants.NGHTTP2_REFUSED_STREAM);
       else respond(stream);
     });
     for (const server of [world.#server, world.#relay])
@@ -37,9 +43,13 @@ export class World implements Disposable {
     return world;
   }
 
+  get url(): string {
+    return `http://127.0.0.1:${(this.#relay.address() as AddressInfo).port}`;
+  }
+
   /** Resolves with the response's text. */
   async call(path: string, { signal = new AbortController().signal, isStreamed = false } = {}) {
-    const url = `http://127.0.0.1:${(this.#relay.address() as AddressInfo).port}${path}`;
+    const url = this.url + path;
     const request = { url, method: "POST", header: new Headers(), body: oneByte(), signal };
     const { body } = await this.http.send(request, isStreamed);
     return new TextDecoder().decode(await bytesOf(body));
@@ -94,6 +104,7 @@ async function* oneByte(): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(1);
 }
 
+const GOAWAY_AFTER_FIRST_STREAM = Uint8Array.of(0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0);
 const NO_PONG = "no response to a ping within 5 s";
 
 export const CASES: Record<string, (world: World) => Promise<void>> = {
@@ -163,6 +174,54 @@ export const CASES: Record<string, (world: World) => Promise<void>> = {
     respond(world.waiting[0]);
     same(await outcome, "done");
     await until("the old connection ends", () => client?.resume().readable === false);
+  },
+
+  async "a server refuses a stream: the call is unavailable"(world) {
+    await fails(() => world.call("/refuse"), "unavailable", "has refused");
+  },
+
+  async "a GOAWAY crosses a call: that call is unavailable, and an earlier one is not"(world) {
+    const { outcome } = await world.wait();
+    const [client] = world.links.at(-1) as [Socket, Socket];
+    await world.call("/other");
+    world.freeze();
+    const crossed = fails(() => world.call("/crossed"), "unavailable", "has refused");
+    await until("the call is sent", () => client.readableLength > 0);
+    client.resume().end(GOAWAY_AFTER_FIRST_STREAM);
+    await crossed;
+    same((await outcome).includes("has refused"), false);
+  },
+
+  async "after many reconnects in a second, calls share one new connection, and a slow call finishes"(
+    world,
+  ) {
+    const { outcome } = await world.wait();
+    for (let i = 0; i < 20; i++) {
+      world.http.reconnect(world.url);
+      await world.call("/other");
+    }
+    respond(world.waiting[0]);
+    same([await outcome, world.links.length], ["done", 2]);
+  },
+
+  async "calls are aborted at a slow server: no connection opens"(world) {
+    for (let i = 1; i <= 5; i++) {
+      const cancel = new AbortController();
+      const call = world.call("/wait", { signal: cancel.signal }).catch(() => "aborted");
+      await until("the server has the call", () => world.waiting.length === i);
+      cancel.abort();
+      same(await call, "aborted");
+    }
+    same(world.links.length, 1);
+  },
+
+  async "a new connection is silent: after 500 ms the call takes another"(world) {
+    world.isFrozen = true;
+    const call = world.call("/first");
+    await until("a connection", () => world.links.length === 1);
+    world.isFrozen = false;
+    await world.pass(500);
+    same([await call, world.paths], ["done", ["/first"]]);
   },
 
   async "a server is silent from the start: nothing is sent, and the call is unavailable"(world) {

@@ -1,0 +1,92 @@
+// "One address" of src/client/DESIGN.md.
+import type { Case, Method, Step } from "../case.ts";
+import { CLAIM_KINDS } from "./claim-kinds.ts";
+import { found, GET, REPEATABLE, WRITTEN } from "./responses.ts";
+
+const HALF = { min: 4_750, max: 5_250 };
+
+/** An attempt without a response. It is the second, since Python's threads abort a first one after 2 s. */
+const silent = (request: Method, fields = {}): Step[] => [
+  { request, respond: { error: "no_leader" } },
+  { request, with: fields, as: "slow", respond: "nothing" },
+];
+
+export const ONE_ADDRESS: readonly Case[] = [
+  ...REPEATABLE.map(({ what, call, request, success, returns }): Case => ({
+    name: `if the only address is silent, ${what} is hedged after half of its time`,
+    steps: [
+      call,
+      silent(request),
+      { request, afterMs: HALF, respond: success },
+      { returns, afterMs: 0 },
+    ],
+  })),
+  {
+    name: "a slow node has a call's whole time, and gets three hedges with the write's id",
+    steps: [
+      { call: "put", key: "k" },
+      silent("Put", { id: "$id" }),
+      [1, 2, 3].map((): Step => ({ request: "Put", with: { id: "$id" }, respond: "nothing" })),
+      { passMs: 1_100 },
+      { respondTo: "slow", respond: WRITTEN },
+      { returns: "v1" },
+    ],
+  },
+  {
+    name: "if a hedge cannot connect, the slow attempt goes on",
+    steps: [
+      GET.call,
+      silent("Get"),
+      { request: "Get", respond: "connection refused" },
+      { passMs: 1_000 },
+      { respondTo: "slow", respond: found("v") },
+      [{ returns: "v" }, { passMs: 20_000 }],
+    ],
+  },
+  {
+    name: "if a write's hedge is refused, the outcome is unknown",
+    steps: [
+      { call: "put", key: "k" },
+      silent("Put"),
+      { request: "Put", respond: { error: "store_failed" } },
+      { fails: "outcome_unknown", afterMs: 0 },
+    ],
+  },
+  {
+    name: "if a write is refused beside its hedge, the outcome is unknown",
+    steps: [
+      { call: "put", key: "k" },
+      silent("Put"),
+      { request: "Put", respond: "nothing" },
+      { respondTo: "slow", respond: { error: "store_failed" } },
+      { fails: "outcome_unknown", afterMs: 0 },
+    ],
+  },
+  ...CLAIM_KINDS.flatMap(({ kind, tryKind, acquire, granted, returns }): Case[] => {
+    const fields = kind === "permit" ? { owner: "$owner" } : {};
+    const grant: Step[] = [{ whenever: acquire, with: fields, respond: granted }, { returns }];
+    return [
+      {
+        name: `if the only address is silent, a wait of 10 s for a ${kind} has time for another request`,
+        steps: [
+          { call: kind, name: "orders", timeoutMs: 10_000 },
+          { request: acquire, respond: "nothing" },
+          grant,
+        ],
+      },
+      {
+        name: `if the only address is silent, a try for a ${kind} is retried`,
+        steps: [{ call: tryKind, name: "orders" }, { request: acquire, respond: "nothing" }, grant],
+      },
+      {
+        name: `after silence at the only address, a try for a ${kind} does not report taken`,
+        steps: [
+          { call: tryKind, name: "orders" },
+          { request: acquire, respond: "nothing" },
+          { request: acquire, respond: { error: "taken" } },
+          { fails: "outcome_unknown" },
+        ],
+      },
+    ];
+  }),
+];

@@ -3,8 +3,7 @@
 import math
 from collections.abc import Iterator
 
-from ._calls import has_time_for_retry
-from ._calls import share_of
+from ._calls import has_time_for_retry, share_of
 from ._clock import now
 from ._connection import Connection
 from ._errors import HedgerowError

@@ -22,6 +22,7 @@ import { KeyUpdater } from "./portable/key-updater.ts";
 import { withClaim, withPermitOf } from "./portable/with-claim.ts";
 import { PEER_BASE } from "./rpc/base-route.ts";
 import type { Isolation } from "./peers/isolation.ts";
+import { untilLeft, withLeaveSignal } from "./runtime/iteration.ts";
 import { rejectAfterTurn } from "./runtime/reject-after-turn.ts";
 import type { CallOptions, Clock } from "./runtime/runtime.ts";
 import type { SpillLimits, SpillStore } from "./api/spill.ts";
@@ -325,21 +326,30 @@ export class Hedgerow implements api.HedgerowNode {
   }
 
   broadcast(data: api.Bytes, options?: api.BroadcastOptions): Promise<api.BroadcastReply[]> {
-    return Array.fromAsync(this.broadcastStream(data, options));
+    return Array.fromAsync(this.#countedReplies(data, options));
   }
 
   broadcastStream(
     data: api.Bytes,
     options?: api.BroadcastOptions,
   ): AsyncIterable<api.BroadcastReply> {
-    const replies = this.parts.counts.calls.trackAll("broadcast", this.#replies(data, options));
+    return withLeaveSignal((left) => this.#countedReplies(data, options, left));
+  }
+
+  #countedReplies(data: api.Bytes, options?: api.BroadcastOptions, left?: AbortSignal) {
+    const replies = this.parts.counts.calls.trackAll(
+      "broadcast",
+      this.#replies(data, options, left),
+    );
     return this.parts.inFlight.runAll(() => replies);
   }
 
-  async *#replies(data: api.Bytes, options?: api.BroadcastOptions) {
+  async *#replies(data: api.Bytes, options?: api.BroadcastOptions, left?: AbortSignal) {
     if (this.#stopping !== null) throw stoppedError();
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
-    yield* this.core.messaging.broadcast(data, options);
+    const open = (signal?: AbortSignal) =>
+      this.core.messaging.broadcast(data, { ...options, signal });
+    yield* left ? untilLeft(left, options?.signal, open) : open(options?.signal);
   }
 
   publish(topic: string, data: api.Bytes, options?: CallOptions): Promise<void> {

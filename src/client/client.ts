@@ -3,6 +3,7 @@ import { type CallOptions, makeAnyClient } from "@connectrpc/connect";
 import { HedgerowError, usageError } from "../errors.ts";
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { stderrLogger } from "../observe/format.ts";
+import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { webRuntime } from "../runtime/web.ts";
 import type { HedgerowClient } from "./api.ts";
@@ -29,7 +30,23 @@ export type { HedgerowClient };
 export function createClient(options: ClientOptions): HedgerowClient {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+  const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+  return makeAnyClient(HedgerowService, (method) => {
+    const call: Call | null = Reflect.get(client, method.localName) ?? null;
+    return call !== null && givesStream(method) ? leavable(call) : call;
+  }) as HedgerowClient;
+}
+
+function givesStream({ methodKind }: DescMethod): boolean {
+  return methodKind === "server_streaming" || methodKind === "bidi_streaming";
+}
+
+/** Makes the call's streams end at `return`, also while they wait for a message. */
+function leavable(call: Call): Call {
+  return (request, options = {}) =>
+    withLeaveSignal((left) =>
+      untilLeft(left, options.signal, (signal) => call(request, { ...options, signal })),
+    );
 }
 
 export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): HedgerowClient {
@@ -72,7 +89,6 @@ function functionOf(calls: Calls, clock: Clock, method: DescMethod): Call {
 function checked(checker: RequestChecker, method: DescMethod, call: Call) {
   const { methodKind } = method;
   const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
-  const givesStream = methodKind === "server_streaming" || methodKind === "bidi_streaming";
   async function* checkedRequests(requests: AsyncIterable<unknown>) {
     for await (const request of requests) {
       checker.check(method, request);
@@ -87,7 +103,7 @@ function checked(checker: RequestChecker, method: DescMethod, call: Call) {
       for (const request of takesStream && Array.isArray(given) ? given : [given])
         checker.check(method, request);
     } catch (error) {
-      return givesStream ? failingStream(error) : Promise.reject(error);
+      return givesStream(method) ? failingStream(error) : Promise.reject(error);
     }
     return call(given, options);
   };

@@ -1,6 +1,7 @@
 import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
 import type { Cluster } from "../api/cluster.ts";
 import type { LogEntry } from "../api/keys.ts";
+import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 
 // The iterators of nodes and clients over all pages of a read. Each checks its arguments at once, and reads nothing
@@ -16,7 +17,8 @@ export function scan(
 ): AsyncIterableIterator<LogEntry> {
   checkArguments("scan", { prefix }, options, OPTIONS_OF.call);
   return itemsOfPages(
-    (pageToken) => cluster.list({ ...options, prefix, pageToken }),
+    options?.signal,
+    (pageToken, signal) => cluster.list({ ...options, prefix, pageToken, signal }),
     (page) => page.entries,
   );
 }
@@ -28,7 +30,8 @@ export function scanKeys(
 ): AsyncIterableIterator<string> {
   checkArguments("scanKeys", { prefix }, options, OPTIONS_OF.call);
   return itemsOfPages(
-    (pageToken) => cluster.keys({ ...options, prefix, pageToken }),
+    options?.signal,
+    (pageToken, signal) => cluster.keys({ ...options, prefix, pageToken, signal }),
     (page) => page.keys.map(({ key }) => key),
   );
 }
@@ -40,20 +43,28 @@ export function scanHistory(
 ): AsyncIterableIterator<LogEntry> {
   checkArguments("history", { key }, options, OPTIONS_OF.call);
   return itemsOfPages(
-    (pageToken) => cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken }),
+    options?.signal,
+    (pageToken, signal) =>
+      cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken, signal }),
     (page) => page.entries,
   );
 }
 
 /** Only a missing token ends the loop: a page in the middle may be empty. */
-async function* itemsOfPages<Page extends { readonly nextPageToken: string | null }, Item>(
-  readPage: (pageToken: string | undefined) => Promise<Page>,
+function itemsOfPages<Page extends { readonly nextPageToken: string | null }, Item>(
+  caller: AbortSignal | undefined,
+  readPage: (pageToken: string | undefined, signal: AbortSignal) => Promise<Page>,
   itemsOf: (page: Page) => readonly Item[],
 ): AsyncIterableIterator<Item> {
-  let pageToken: string | undefined;
-  do {
-    const page = await readPage(pageToken);
-    yield* itemsOf(page);
-    pageToken = page.nextPageToken ?? undefined;
-  } while (pageToken !== undefined);
+  async function* pages(signal: AbortSignal): AsyncGenerator<Page> {
+    let pageToken: string | undefined;
+    do {
+      const page = await readPage(pageToken, signal);
+      yield page;
+      pageToken = page.nextPageToken ?? undefined;
+    } while (pageToken !== undefined);
+  }
+  return withLeaveSignal(async function* (left) {
+    for await (const page of untilLeft(left, caller, pages)) yield* itemsOf(page);
+  });
 }

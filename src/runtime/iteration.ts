@@ -36,22 +36,21 @@ export function joinSignals(
   return caller ? anySignal(caller, left) : { signal: left, leave() {} };
 }
 
-/** Yields the items of `open`, whose signal aborts with the caller's, and when the caller leaves. */
-export function untilLeft<T>(
+/** Yields the items of `open`, whose signal aborts with either of the two. Ends without an error when `left` aborts. */
+export async function* untilLeft<T>(
+  left: AbortSignal,
   caller: AbortSignal | undefined,
   open: (signal: AbortSignal) => AsyncIterable<T>,
 ): Items<T> {
-  return withLeaveSignal(async function* (left) {
-    const { signal, leave } = joinSignals(caller, left);
-    try {
-      for await (const item of open(signal)) {
-        if (left.aborted) return;
-        yield item;
-      }
-    } catch (error) {
-      if (!left.aborted) throw error;
-    } finally {
-      leave();
+  const { signal, leave } = joinSignals(caller, left);
+  try {
+    for await (const item of open(signal)) {
+      if (left.aborted) return;
+      yield item;
     }
-  });
+  } catch (error) {
+    if (!left.aborted) throw error;
+  } finally {
+    leave();
+  }
 }

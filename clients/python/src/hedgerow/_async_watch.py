@@ -93,6 +93,10 @@ class AsyncWatch(Generic[Item]):
         """Ends the iteration, also in another task."""
         self._close()
 
+    async def aclose(self) -> None:
+        """The same as `close`, for `contextlib.aclosing` and for servers that expect an async generator."""
+        self._close()
+
     def _close(self) -> None:
         self._is_closed = True
         self._stop_reader()

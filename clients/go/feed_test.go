@@ -94,6 +94,25 @@ func TestThousandsOfWatchesStartWithTwoReadsInFlightAndDelayNoGet(t *testing.T) 
 	})
 }
 
+func TestWatchesThatWaitForTheirReadFailWithTheCauseOfTheOutage(t *testing.T) {
+	simulateFeeds(t, hedgerow.Config{DisableSharedRequests: true}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
+		node.set("Get", func(ctx context.Context, body []byte) (*http.Response, error) {
+			time.Sleep(9980 * time.Millisecond)
+			return refuse(hedgerow.ErrUnavailable, "the database is down")(ctx, body)
+		})
+		var named atomic.Int32
+		for i := range 500 {
+			go func() {
+				if strings.Contains(firstError(client.Watch(t.Context(), fmt.Sprint(i))).Error(), "the database is down") {
+					named.Add(1)
+				}
+			}()
+		}
+		pass(11 * time.Second)
+		expect(t, named.Load(), 500)
+	})
+}
+
 func TestReadsOfWatchesThatNoBatchCarriesTravelTwoAtATime(t *testing.T) {
 	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
 		node.set("BatchReads", refuse(hedgerow.ErrNotSupported, "an older release"))

@@ -50,7 +50,7 @@ type ruleCall struct {
 	IfVersions                          map[string]string
 	Fence                               *ruleFence
 	NoAppend, Background, OnSend        bool
-	Callbacks, Sleeps, FromNow          bool
+	Callbacks, Sleeps, FromNow, Initial bool
 	Failures, Bytes                     int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 	scriptOptions
@@ -249,6 +249,9 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		s.mirror.Store(mirror)
 		return nil, err
 	case "watch":
+		if c.Initial {
+			return nil, consumeAll(ctx, client.WatchInitial(ctx, c.Key), func(entry hedgerow.Entry) { take(entry.ID) })
+		}
 		if c.FromNow {
 			return nil, consumeAll(ctx, client.Watch(ctx, c.Key), func(entry hedgerow.Entry) { take(entry.ID) })
 		}

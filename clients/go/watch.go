@@ -32,16 +32,23 @@ type Batch struct {
 
 // Watch yields each version of a key that is written after the loop has started, once and in order. It continues at
 // another node when one fails, and through any outage. An error is the last item, also after the end of ctx.
+// Only its start fails during an outage, like [Client.Get], since a late start would miss versions.
 //
 // A client's watches share one stream, so it can have thousands. A slow loop delays no other, and misses no version.
 func (c *Client) Watch(ctx context.Context, key string) iter.Seq2[Entry, error] {
-	return c.watchKey(ctx, key, nil)
+	return c.watchKey(ctx, key, watchStart{})
+}
+
+// WatchInitial works like [Client.Watch], and yields the current value first. If the key is absent or deleted, the first
+// entry is its next version. It waits for a database that is down.
+func (c *Client) WatchInitial(ctx context.Context, key string) iter.Seq2[Entry, error] {
+	return c.watchKey(ctx, key, watchStart{initial: true})
 }
 
 // WatchFrom works like [Client.Watch], and starts after the version with this id. With an empty id it starts with the
-// oldest version.
+// oldest version. It waits for a database that is down.
 func (c *Client) WatchFrom(ctx context.Context, key, id string) iter.Seq2[Entry, error] {
-	return c.watchKey(ctx, key, &id)
+	return c.watchKey(ctx, key, watchStart{fromID: &id})
 }
 
 // WatchPrefix yields the keys with a prefix, then each change in the order of the commits. With the cursor of a batch it
@@ -108,30 +115,42 @@ func (c *Client) followPrefix(ctx context.Context, w prefixWatch, receive func(B
 	})
 }
 
-func (c *Client) watchKey(ctx context.Context, key string, fromID *string) iter.Seq2[Entry, error] {
+// watchStart is the start of a key's watch. The zero value selects only new versions.
+type watchStart struct {
+	fromID  *string
+	initial bool
+}
+
+func (c *Client) watchKey(ctx context.Context, key string, start watchStart) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		err := c.followKey(ctx, key, fromID, func(entry Entry) bool { return yield(entry, nil) })
+		err := c.followKey(ctx, key, start, func(entry Entry) bool { return yield(entry, nil) })
 		if err != errLoopExited {
 			yield(Entry{}, err)
 		}
 	}
 }
 
-func (c *Client) followKey(ctx context.Context, key string, fromID *string, yield func(Entry) bool) error {
+func (c *Client) followKey(ctx context.Context, key string, start watchStart, yield func(Entry) bool) error {
 	isAppended := func(entry Entry) bool { return entry.ID != noAppendID }
 
-	newest, err := c.watchReads.readNewest(ctx, c, key)
+	newest, err := c.watchReads.awaitNewest(ctx, c, key, func(failure *Error) bool {
+		mayStartLate := start.initial || start.fromID != nil || failure.Code == ErrOverloaded
+		return mayStartLate && c.watchReads.checkAddress(ctx, c)
+	})
 	if err != nil {
 		return err
 	}
 	var after string // the id after which the next stream starts
 	var last *Entry
-	if fromID != nil {
-		after = *fromID
+	if start.fromID != nil {
+		after = *start.fromID
 	} else if len(newest) > 0 {
 		last = &newest[0]
 		if i := slices.IndexFunc(newest, isAppended); i >= 0 {
 			after = newest[i].ID
+		}
+		if start.initial && !last.Deleted && !yield(*last) {
+			return errLoopExited
 		}
 	}
 	open := func(ctx context.Context, e *endpoint) responseStream[pb.WatchLogResponse] {
@@ -160,7 +179,7 @@ func (c *Client) followKey(ctx context.Context, key string, fromID *string, yiel
 			return err
 		}
 		// The last version has been erased, as happens to that of a purge. The watch continues if it has missed nothing.
-		now, err := c.watchReads.readNewest(ctx, c, key)
+		now, err := c.watchReads.awaitNewest(ctx, c, key, func(*Error) bool { return true })
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package hedgerow
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +13,8 @@ const (
 	maxLoneWatchReads = 2
 	// Like lateAfter, for these reads. Each late request adds a connection, and a busy node needs long for a full batch.
 	watchReadLateAfter = time.Second
+	// Pause after a read that has used up its retries.
+	watchRestartPause = time.Second
 )
 
 // watchReads makes the reads with which watches of keys start. Thousands may start at once, so the reads have their own
@@ -23,11 +24,72 @@ type watchReads struct {
 	// Limits the reads that travel alone, if the client shares requests.
 	lone      callLimit
 	succeeded atomic.Uint64
+	// The error of the last read during which no read has succeeded.
+	outage atomic.Pointer[Error]
+	// Whether a failure was logged since a read last succeeded.
+	isOutageLogged atomic.Bool
+	// nil before the first check, and after each failed one.
+	addressCheck atomic.Pointer[addressCheck]
+}
+
+// addressCheck is a call of Status that all watches share.
+type addressCheck struct {
+	done chan struct{}
+	err  error
+}
+
+// awaitNewest retries readNewest after each transient failure that mayRetry accepts.
+func (w *watchReads) awaitNewest(ctx context.Context, c *Client, key string, mayRetry func(*Error) bool) ([]Entry, error) {
+	ctx, stop := untilStopped(ctx, c.closed)
+	defer stop()
+	for {
+		newest, err := w.readNewest(ctx, c, key)
+		if err == nil || hasEnded(ctx) {
+			return newest, err
+		}
+		failure := asError(err)
+		if failure.isTransient() && failure.RetryDelay != never && mayRetry(failure) {
+			if !w.isOutageLogged.Swap(true) {
+				c.logger.Warn("a watch cannot read its key from the database: trying again", "error", failure)
+			}
+			if sleep(ctx, watchRestartPause) {
+				continue
+			}
+		}
+		if hasEnded(ctx) {
+			return nil, contextError(ctx, "Watch", failure)
+		}
+		return nil, failure
+	}
+}
+
+// checkAddress reports whether a node has responded to Status, which needs no database.
+func (w *watchReads) checkAddress(ctx context.Context, c *Client) bool {
+	check := w.addressCheck.Load()
+	if check == nil {
+		check = &addressCheck{done: make(chan struct{})}
+		if !w.addressCheck.CompareAndSwap(nil, check) {
+			return w.checkAddress(ctx, c)
+		}
+		go func() {
+			defer close(check.done)
+			p := policy{what: "Watch"}
+			if _, check.err = call(context.WithoutCancel(ctx), c, p, api.Status, &pb.StatusRequest{}); check.err != nil {
+				w.addressCheck.Store(nil)
+			}
+		}()
+	}
+	select {
+	case <-check.done:
+		return check.err == nil
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // readNewest returns the newest version of a key, also a deletion. A version from NoAppend is followed by the one before it.
 func (w *watchReads) readNewest(ctx context.Context, c *Client, key string) ([]Entry, error) {
-	if err := w.enter(ctx, w.limit, c.timeout); err != nil {
+	if err := w.enter(ctx, w.limit); err != nil {
 		return nil, err
 	}
 	defer w.limit.leave()
@@ -64,28 +126,51 @@ func (w *watchReads) read(ctx context.Context, c *Client, request *pb.GetRequest
 		}
 		return share(ctx, sharing.watchReads, "Get", sendAlone, request)
 	}
-	response, err := callEndpoints(ctx, c, policy{what: "Watch"}, attempt)
+	response, err := w.call(ctx, c, attempt)
 	if needsTurn {
-		if err := w.enter(ctx, w.lone, c.timeout); err != nil {
+		if err := w.enter(ctx, w.lone); err != nil {
 			return nil, err
 		}
 		defer w.lone.leave()
 		hasTurn = true
-		response, err = callEndpoints(ctx, c, policy{what: "Watch"}, attempt)
+		response, err = w.call(ctx, c, attempt)
 	}
 	if err == nil {
 		w.succeeded.Add(1)
+		w.isOutageLogged.Store(false)
 	}
 	return entriesOf(response.GetEntries()), err
 }
 
-// enter waits for as long as the reads of other watches succeed.
-func (w *watchReads) enter(ctx context.Context, limit callLimit, timeout time.Duration) error {
-	for {
-		before := w.succeeded.Load()
-		err := limit.enter(ctx, "Watch", time.Now().Add(timeout))
-		if !errors.Is(err, ErrOverloaded) || w.succeeded.Load() == before {
-			return err
-		}
+// call has at most the client's timeout, since other reads wait for it. It records an outage.
+func (w *watchReads) call(
+	ctx context.Context, c *Client, attempt func(context.Context, *endpoint) (*pb.GetResponse, error),
+) (*pb.GetResponse, error) {
+	deadline, hasDeadline := ctx.Deadline()
+	isShort := hasDeadline && time.Until(deadline) < c.timeout // its failure says nothing about the nodes
+	limited, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	before := w.succeeded.Load()
+	response, err := callEndpoints(limited, c, policy{what: "Watch"}, attempt)
+	if err != nil && !isShort && asError(err).isTransient() && w.succeeded.Load() == before {
+		outage := *asError(err)
+		w.outage.Store(&outage)
 	}
+	return response, err
+}
+
+// enter waits for a turn. It fails with the error of an outage that has ended another read meanwhile.
+func (w *watchReads) enter(ctx context.Context, limit callLimit) error {
+	earlier := w.outage.Load()
+	select {
+	case limit <- struct{}{}:
+	case <-ctx.Done():
+		return contextError(ctx, "Watch", nil)
+	}
+	if outage := w.outage.Load(); outage != earlier {
+		limit.leave()
+		own := *outage
+		return &own
+	}
+	return nil
 }

@@ -187,13 +187,14 @@ export type Call = { readonly timeoutMs?: number } &
      * Loops until the call is canceled. A watch of the key starts at its oldest version, and yields each version's id.
      * A watch of the prefix `key` yields each batch's cursor. A subscription of the topic `key` yields "subscribed", and
      * then "gap", or the text of a message without trailing spaces. With `sleeps` the consumer sleeps after its first
-     * element, until `wake`. With `fromNow` a watch of a key starts after its newest version.
+     * element, until `wake`. With `fromNow` a watch of a key starts after its newest version, and with `initial` at it.
      */
     | {
         readonly call: "watch" | "watchPrefix" | "subscribe";
         readonly key: string;
         readonly sleeps?: true;
         readonly fromNow?: true;
+        readonly initial?: true;
       }
     | { readonly call: "wake"; readonly key: string }
     /** Publishes `value` on the topic `key`. Spaces pad the message to `bytes`. */

@@ -22,6 +22,7 @@ import { SUBSCRIPTIONS } from "./cases/subscriptions.ts";
 import { TASKS } from "./cases/tasks.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
 import { UPDATES } from "./cases/updates.ts";
+import { WATCH_STARTS } from "./cases/watch-starts.ts";
 import { WATCHES } from "./cases/watches.ts";
 import { play } from "./referee.ts";
 import { RunnerProcess } from "./runner-process.ts";
@@ -34,6 +35,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   pages: PAGES,
   updates: UPDATES,
   watches: WATCHES,
+  "starts of watches": WATCH_STARTS,
   "watches by single streams": singly(WATCHES),
   mirrors: MIRRORS,
   "mirrors by single streams": singly(MIRRORS),

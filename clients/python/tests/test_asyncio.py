@@ -47,6 +47,22 @@ def test_a_watch_continues_after_a_canceled_read(node: Node) -> None:
     asyncio.run(main())
 
 
+def test_aclose_ends_a_waiting_watch_and_subscription(node: Node) -> None:
+    async def main() -> None:
+        async with connect_async(node.url) as cluster:
+            await cluster.put("aclose", "current")
+            key, prefix = cluster.watch("aclose", initial=True), cluster.watch_prefix("aclose")
+            assert (await anext(key)).value == (await anext(prefix)).entries[0].value == "current"
+            for items in (prefix, key, await cluster.subscribe("aclose")):
+                waiting = asyncio.ensure_future(items.__anext__())
+                await asyncio.sleep(0.01)
+                await items.aclose()
+                with pytest.raises(StopAsyncIteration):
+                    await waiting
+
+    asyncio.run(main())
+
+
 def test_a_plain_event_ends_a_blocked_watch(node: Node) -> None:
     async def main() -> None:
         stop = asyncio.Event()

@@ -75,6 +75,7 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.publish("\ud800", "x"), hedgerow.HedgerowError, "invalid_argument"),
         (lambda c: c.subscribe(7), TypeError, "pass a str"),
         (lambda c: next(c.watch("\ud800", from_id="")), hedgerow.HedgerowError, "invalid_argument"),
+        (lambda c: c.watch("k", initial=True, from_id=""), ValueError, "remove one"),
         (lambda c: c.watch("k", until=5), TypeError, "`lost` of a lock"),
         (lambda c: c.mirror("k", background=True, timeout=5), ValueError, "remove one"),
         (lambda _: hedgerow.attach(URL, background=True, attach_timeout=5), ValueError, "remove one"),

@@ -1,5 +1,6 @@
 import { usageError } from "../../errors.ts";
 import type { KeyPrefix, Transaction } from "../keys.ts";
+import type { WatchOptions } from "../watches.ts";
 import { isBytes, isObject, kindOf } from "../../runtime/value-kinds.ts";
 
 // Checks the arguments of library calls, since callers may not use types. These checks cover only the kind of each
@@ -135,7 +136,7 @@ export const OPTIONS_OF = {
   observeOwned: ["initial"],
 } as const satisfies Record<string, Names>;
 
-const WATCH: Names = ["fromId", "signal"];
+const WATCH: Names = ["fromId", "initial", "signal"];
 const PREFIX_WATCH: Names = ["prefix", "cursor", "signal"];
 
 /**
@@ -192,11 +193,17 @@ export function checkRemoval(method: string, target: string | KeyPrefix, options
 }
 
 /** Checks the arguments of `watch`, for a key or a prefix. */
-export function checkWatch(target: string | KeyPrefix, options?: unknown): void {
+export function checkWatch(target: string | KeyPrefix, options?: WatchOptions): void {
   if (typeof target !== "object" || target === null) {
     checkArguments("watch", { key: target }, options, WATCH);
+    if (options?.initial && options.fromId !== undefined)
+      throw usageError("watch: initial and fromId exclude each other: remove one");
     return;
   }
+  if ("initial" in target)
+    throw usageError(
+      "watch: a prefix without a cursor always begins with its keys: remove initial",
+    );
   checkArguments("watch", { prefix: target.prefix }, target, PREFIX_WATCH);
   if (options !== undefined)
     throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");

@@ -1,3 +1,4 @@
+import type { WatchLogOptions } from "../../client/transport/watch-log.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
@@ -27,6 +28,7 @@ export default command({
         verbatim: true,
         help: "begin after this version of the key, or with the oldest; empty: only new versions",
       },
+      initial: { ...values.SWITCH, help: "begin with the key's current value, if it has one" },
       prefix: {
         ...values.SWITCH,
         help: "print all keys that begin with KEY, then each change; --json prints a line per batch, with its cursor",
@@ -40,17 +42,21 @@ export default command({
     ...JSON_FLAG,
   },
   /** Runs until Ctrl-C. If the stream breaks off, continues at the next server after the last printed version. */
-  async run(context, { from, prefix, cursor, json, ...server }, [key = ""]) {
+  async run(context, { from, initial, prefix, cursor, json, ...server }, [key = ""]) {
     if (prefix && from !== "")
       throw usageError("--from is for one key: give --cursor, or drop --prefix");
     if (!prefix && cursor !== "")
       throw usageError("--cursor is for a prefix: add --prefix, or give --from");
+    if (initial && prefix)
+      throw usageError("--prefix without --cursor always begins with the keys: drop --initial");
+    if (initial && from !== "")
+      throw usageError("--initial and --from exclude each other: drop one");
     let resume: string | null = null;
     try {
       await withClient(context, { ...server, timeout: Infinity }, async (client) => {
         const steps = prefix
           ? prefixSteps(context, client, { prefix: key, cursor }, json)
-          : keySteps(client, key, from, json);
+          : keySteps(client, key, { from, initial }, json);
         for await (const step of steps) {
           await context.stdout.writeBytes(
             Buffer.from(step.lines.map((line) => `${line}\n`).join("")),
@@ -74,11 +80,12 @@ export default command({
 async function* keySteps(
   client: HedgerowClient,
   key: string,
-  from: string,
+  { from, initial }: { readonly from: string; readonly initial: boolean },
   json: boolean,
 ): AsyncGenerator<Step> {
   const request = { key, ...(from !== "" && { fromId: from === OLDEST ? "" : from }) };
-  for await (const { entry } of client.watchLog(request, ENDLESS)) {
+  const options: WatchLogOptions = { ...ENDLESS, initial };
+  for await (const { entry } of client.watchLog(request, options)) {
     if (entry === undefined) continue;
     const line = json ? JSON.stringify(entryJson(entry)) : lineOf(entry, "leader");
     yield { lines: [line], resume: `--from ${oneLine(entry.version)}` };

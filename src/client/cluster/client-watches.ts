@@ -18,18 +18,21 @@ import {
   openMirror,
 } from "../../portable/mirror.ts";
 import { NEVER_MS } from "../../rpc/proxy-error.ts";
-import { sleep } from "../../runtime/operation.ts";
+import { joinSignals, withLeaveSignal } from "../../runtime/iteration.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { jumpDetector } from "../../runtime/web.ts";
 import type { HedgerowClient } from "../api.ts";
 import { withFix } from "../transport/connection.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
 import { StreamFreshness } from "../transport/stream-freshness.ts";
+import type { WatchLogOptions } from "../transport/watch-log.ts";
 import type { WatchCallOptions } from "../transport/watch-stream.ts";
 import { callOf } from "./client-keys.ts";
 import { batchFromWire, entryFromWire } from "./from-wire.ts";
 
-/** Milliseconds before a watch begins again after `overloaded`. Only the end of another watch frees capacity, which is rare. */
-const BUSY_PAUSE_MS = 1_000;
+/** Milliseconds before a watch begins again after `overloaded` or a failed read. Each has used up its own retries. */
+const RESTART_PAUSE_MS = 1_000;
 
 export interface ClientWatchesOptions {
   readonly runtime: Runtime;
@@ -45,19 +48,33 @@ export class ClientWatches {
   readonly #client: HedgerowClient;
   /** Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning. */
   #isRefusalLogged = false;
+  /** The same for a read that has failed. */
+  #isOutageLogged = false;
+  /** Whether a node responds to Status. null before the first call, and after each failed one. */
+  #addressCheck: Promise<boolean> | null = null;
 
   constructor(private readonly options: ClientWatchesOptions) {
     this.#client = options.reportingClient((error) => this.#logRefusal(error));
   }
 
-  watch(key: string, { fromId, signal }: WatchOptions = {}): AsyncGenerator<LogEntry> {
-    const open = () => this.#client.watchLog({ key, fromId }, this.#callOf(signal));
-    return this.#responsesOf(open, signal, ({ entry }) => entryFromWire(entry as Entry));
+  watch(key: string, { fromId, initial, signal }: WatchOptions = {}): AsyncGenerator<LogEntry> {
+    const open = (ended: AbortSignal) => {
+      const call: WatchLogOptions = {
+        ...this.#callOf(ended),
+        initial,
+        awaitRetry: (error, isEstablished) => this.#awaitRetry(error, isEstablished, ended),
+      };
+      return this.#client.watchLog({ key, fromId }, call);
+    };
+    return withLeaveSignal((left) =>
+      this.#responsesOf(open, signal, left, ({ entry }) => entryFromWire(entry as Entry)),
+    );
   }
 
   watchPrefix({ prefix, cursor = "", signal }: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
-    const open = () => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(signal));
-    return this.#responsesOf(open, signal, batchFromWire);
+    const open = (ended: AbortSignal) =>
+      this.#client.watchPrefix({ prefix, cursor }, this.#callOf(ended));
+    return withLeaveSignal((left) => this.#responsesOf(open, signal, left, batchFromWire));
   }
 
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
@@ -78,7 +95,7 @@ export class ClientWatches {
    * a jump of the clock, which would count as lag for the rest of the stream. The mirror then starts the next watch.
    */
   async *#watchForMirror(
-    { prefix, cursor = "", signal }: PrefixWatchOptions,
+    { prefix, cursor = "", signal }: PrefixWatchOptions & { readonly signal: AbortSignal },
     onOutage: (error: HedgerowError) => void,
   ): AsyncGenerator<MirrorBatch> {
     const { runtime, shutdown, reportingClient } = this.options;
@@ -92,7 +109,7 @@ export class ClientWatches {
     };
     const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
     try {
-      for await (const response of this.#responsesOf(open, signal, (each) => each)) {
+      for await (const response of this.#responsesOf(open, undefined, signal, (each) => each)) {
         if (hasJumped()) return;
         yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
       }
@@ -104,33 +121,72 @@ export class ClientWatches {
   }
 
   /**
-   * Yields the converted responses of a watch, and ends without an error when the signal aborts. Only a watch without a response
+   * Yields the converted responses of a watch, and ends without an error when a signal aborts. Only a watch without a response
    * has a limit of retries. If `overloaded` uses these up, the address is right, so the watch begins again.
    */
   async *#responsesOf<T, Result>(
-    open: () => AsyncIterable<T>,
-    signal: AbortSignal | undefined,
+    open: (ended: AbortSignal) => AsyncIterable<T>,
+    caller: AbortSignal | undefined,
+    left: AbortSignal,
     convert: (response: T) => Result,
-  ): AsyncGenerator<Result> {
+  ): AsyncGenerator<Result, void, undefined> {
     for (let hasResponse = false; ;) {
+      const { signal, leave } = joinSignals(caller, left);
       try {
-        for await (const response of open()) {
+        for await (const response of open(signal)) {
           hasResponse = true;
           yield convert(response);
         }
         return;
       } catch (error) {
-        if (signal?.aborted) return;
+        if (signal.aborted) return;
         const isBusy = HedgerowError.is(error, "overloaded") && error.retryDelayMs !== NEVER_MS;
         if (hasResponse || !isBusy) throw withFix(error);
+        await sleep(this.options.runtime.clock, RESTART_PAUSE_MS, signal).catch(() => {}); // the next stream reports an abort
+      } finally {
+        leave();
       }
-      await sleep(this.options.runtime.clock, BUSY_PAUSE_MS, signal).catch(() => {}); // the next stream reports an abort
     }
   }
 
-  #callOf(signal: AbortSignal | undefined): WireCallOptions {
-    return { ...callOf({ signal }), onHeader: () => (this.#isRefusalLogged = false) };
+  /** Makes the pause after a failed read of a key. Throws the read's error if it is final, or the address may be wrong. */
+  async #awaitRetry(error: unknown, isEstablished: boolean, signal: AbortSignal): Promise<void> {
+    const { runtime, logger, shutdown } = this.options;
+    if (!HedgerowError.is(error) || !mayRepeat(error, "read") || error.retryDelayMs === NEVER_MS)
+      throw error;
+    using wait = new Operation(runtime.clock, "watch", { signal }, Infinity, shutdown);
+    wait.check();
+    if (!isEstablished && !(await wait.race(this.#checkAddress()))) throw error;
+    if (!this.#isOutageLogged && error.code !== "overloaded") {
+      this.#isOutageLogged = true;
+      logger.warn(
+        "a watch cannot read its key from the database: trying again",
+        errorFields(error),
+      );
+    }
+    await sleep(runtime.clock, RESTART_PAUSE_MS, wait.signal);
   }
+
+  /** Status needs no database. All watches share one call. */
+  #checkAddress(): Promise<boolean> {
+    this.#addressCheck ??= this.#client.status({}).then(
+      () => true,
+      () => {
+        this.#addressCheck = null;
+        return false;
+      },
+    );
+    return this.#addressCheck;
+  }
+
+  #callOf(signal: AbortSignal): WireCallOptions {
+    return { ...callOf({ signal }), onHeader: this.#onOpened };
+  }
+
+  readonly #onOpened = (): void => {
+    this.#isRefusalLogged = false;
+    this.#isOutageLogged = false;
+  };
 
   #logRefusal(error: HedgerowError): void {
     if (error.code !== "overloaded" || this.#isRefusalLogged) return;

@@ -8,10 +8,21 @@ import {
   HedgerowService,
   WatchLogRequestSchema,
   type WatchLogResponse,
+  WatchLogResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { resumedStream } from "./resumed-stream.ts";
+
+export interface WatchLogOptions extends CallOptions {
+  /** Yields the current value first. Only for a request without `fromId`. Default false. */
+  readonly initial?: boolean | undefined;
+  /**
+   * Called after a failed read of the key, if a later read would miss no version. The watch reads again, unless this
+   * rejects. `isEstablished`: a node has responded to the watch. Default: the watch fails.
+   */
+  readonly awaitRetry?: (error: unknown, isEstablished: boolean) => Promise<void>;
+}
 
 /**
  * Yields each version of a key once. If a stream breaks off, the watch continues after the last version, at any node
@@ -21,7 +32,7 @@ export async function* watchLog(
   calls: Calls,
   clock: Clock,
   given: MessageInitShape<typeof WatchLogRequestSchema>,
-  { timeoutMs = Infinity, ...options }: CallOptions,
+  { timeoutMs = Infinity, initial, awaitRetry, ...options }: WatchLogOptions,
 ): AsyncGenerator<WatchLogResponse, void, undefined> {
   const { key, fromId } = create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
@@ -30,9 +41,20 @@ export async function* watchLog(
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     return { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
   };
-  const readNewest = () => calls.positionReads.readNewest(key, callNow);
+  const readNewest = async (isEstablished: boolean): Promise<Entry[]> => {
+    for (;;) {
+      try {
+        return await calls.positionReads.readNewest(key, callNow);
+      } catch (error) {
+        if (awaitRetry === undefined || !(initial || isEstablished)) throw error;
+        await awaitRetry(error, isEstablished);
+      }
+    }
+  };
   const position = new WatchPosition(fromId ?? "");
-  if (fromId === undefined) position.begin(await readNewest());
+  if (fromId === undefined) position.begin(await readNewest(false));
+  if (initial && position.current)
+    yield create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
   const request = () => ({ key, fromId: position.after, heartbeats: true });
   for (let isEstablished = fromId === undefined; ; isEstablished = true) {
@@ -45,7 +67,7 @@ export async function* watchLog(
     } catch (error) {
       // A node refuses a version that no longer exists.
       if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion) throw error;
-      if (!position.skipErased(await readNewest())) throw expiredError(key, position.after);
+      if (!position.skipErased(await readNewest(true))) throw expiredError(key, position.after);
     }
   }
 }
@@ -64,6 +86,11 @@ class WatchPosition {
 
   /** `after`: id of the version after which the next stream starts; "": with the oldest version. */
   constructor(public after: string) {}
+
+  /** The version at the position; null if the key has no value there. */
+  get current(): Entry | null {
+    return this.#newest?.deleted ? null : this.#newest;
+  }
 
   /** Whether the next stream starts after a version that did exist. */
   get isAfterSeenVersion(): boolean {

@@ -11,7 +11,7 @@ interface ConsumerOptions {
 export const KEYS_ARE_READ: Step = { whenever: "Get", respond: ABSENT };
 
 /** Version `n` of a key has the id "vN". Its value has `bytes` bytes. */
-function entry(key: string, n: number, bytes: number): Fields {
+export function entry(key: string, n: number, bytes: number): Fields {
   const timestamp = new Date(Date.UTC(2030, 0, 1, 0, 0, n)).toISOString();
   return { key, value: "v".repeat(bytes), id: `v${n}`, version: `v${n}`, timestamp };
 }

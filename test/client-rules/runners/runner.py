@@ -57,6 +57,7 @@ class Call:
     owner: str | None = None
     sleeps: bool = False
     from_now: bool = False
+    initial: bool = False
     bytes: int = 0
 
 
@@ -143,9 +144,10 @@ class Session:
                 mirror = cluster.mirror(key, timeout=timeout, background=call.background, **callbacks)
                 self._mirror = await result_of(mirror)
             case "watch":
-                await self._consume(
-                    number, call, cluster.watch(key, from_id=None if call.from_now else ""), lambda entry: entry.id
+                versions = cluster.watch(
+                    key, from_id=None if call.from_now or call.initial else "", initial=call.initial
                 )
+                await self._consume(number, call, versions, lambda entry: entry.id)
             case "watchPrefix":
                 await self._consume(number, call, cluster.watch_prefix(key), lambda batch: batch.cursor)
             case "subscribe":

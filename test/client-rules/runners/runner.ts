@@ -90,7 +90,7 @@ class Session {
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
     const { background, callbacks, onSend, handlerPuts, ...ofScripts } = more;
     const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers, ...ofWork } = ofScripts;
-    const { owner, lingerMs = 0, failures, sleeps, fromNow, bytes = 0, ...other } = ofWork;
+    const { owner, lingerMs = 0, failures, sleeps, fromNow, initial, bytes = 0, ...other } = ofWork;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
@@ -121,7 +121,10 @@ class Session {
         return null;
       case "watch":
         return consume(
-          textsOf(cluster.watch(key, { fromId: fromNow ? undefined : "", signal }), ({ id }) => id),
+          textsOf(
+            cluster.watch(key, { fromId: fromNow || initial ? undefined : "", initial, signal }),
+            ({ id }) => id,
+          ),
         );
       case "watchPrefix":
         return consume(textsOf(cluster.watch({ prefix: key, signal }), ({ cursor }) => cursor));
@@ -324,6 +327,7 @@ interface AllFields extends ScriptOptions {
   readonly failures?: number;
   readonly sleeps?: true;
   readonly fromNow?: true;
+  readonly initial?: true;
   readonly bytes?: number;
 }
 

@@ -115,6 +115,35 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     same(seen, ["1", "2"]);
   },
 
+  async "with initial, a watch yields the current value and then each version"({ a, b, name }) {
+    await a.put(name, "old");
+    for (const noAppend of [false, true]) {
+      await a.put(name, "current", { noAppend });
+      const watch = b.watch(name, { initial: true });
+      const next = async () => (await watch.next()).value.value;
+      same(await next(), "current");
+      for (const value of ["1", "2"]) await a.put(name, value);
+      same([await next(), await next()], ["1", "2"]);
+      await watch.return?.();
+    }
+  },
+
+  async "with initial, a watch of an absent or deleted key begins with its next value"({
+    a,
+    b,
+    name,
+  }) {
+    for (const value of ["after nothing", "after a deletion"]) {
+      const watch = b.watch(name, { initial: true });
+      const first = watch.next();
+      await b.get(name); // the watch reads meanwhile
+      await a.put(name, value);
+      same((await first).value.value, value);
+      await watch.return?.();
+      await a.delete(name);
+    }
+  },
+
   async "a watch of a prefix continues at the cursor of a list"({ a, b, name }) {
     await a.put(`${name}/old`, "v");
     const { cursor } = await a.list({ prefix: name });
@@ -375,6 +404,8 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
       ["options are a string", () => untyped.list(name)],
       ["limit", () => a.keys({ limit: 0 })],
       ["key is a number", () => untyped.watch(7)],
+      ["exclude each other", () => a.watch(name, { initial: true, fromId: "" })],
+      ["remove initial", () => untyped.watch({ prefix: name, initial: true })],
       ["data is a number", () => untyped.send(7)],
       ["the lease is 5 ms", () => a.lock(name, { leaseMs: 5 })],
       ["lock name is empty", () => a.whileLocked("", job)],

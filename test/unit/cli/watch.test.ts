@@ -104,3 +104,17 @@ test("watch starts at the given version", async () => {
     await run({ watch }, "watch", "k", ...flags);
   expect(asked).toEqual(["", "", "id-1"]);
 });
+
+test("watch --initial prints the current value, then the versions after it", async () => {
+  async function* watch(_: string, { fromId }: api.WatchOptions = {}) {
+    yield version("3", `after ${fromId}`, 1);
+  }
+  const get = async () => [version("2", "current")];
+  const { stdout } = await run({ watch, get }, "watch", "k", "--initial");
+  expect(valuesIn(stdout)).toEqual(["current", "after 2"]);
+});
+
+test.each(["--prefix", "--from=oldest"])("watch --initial %s is refused", async (flag) => {
+  const { code, stderr } = await run({}, "watch", "k", "--initial", flag);
+  expect([code, stderr]).toEqual([2, expect.stringContaining(": drop ")]);
+});

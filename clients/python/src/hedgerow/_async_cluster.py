@@ -286,16 +286,24 @@ class AsyncCluster:
         listed = async_pages(pb.KeysRequest(prefix=prefix), lambda request: self._read(Service.keys, request, timeout))
         return [each.key async for page in listed for each in page.keys]
 
-    def watch(self, key: str, *, from_id: str | None = None, until: asyncio.Event | None = None) -> AsyncWatch[Entry]:
+    def watch(
+        self, key: str, *, from_id: str | None = None, initial: bool = False, until: asyncio.Event | None = None
+    ) -> AsyncWatch[Entry]:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.
 
+        With `initial` it yields the current value first, unless the key is absent or deleted. With either option it
+        waits for a database that is down. Without them its start then fails, like `get`.
+
         Example:
-            async with cluster.watch("settings", from_id="") as versions:
+            async with cluster.watch("settings", initial=True) as versions:
                 async for entry in versions:
                     print(entry.value)
         """
         check_type(str, key=key, from_id="" if from_id is None else from_id)
-        return AsyncWatch(lambda streams: KeyWatch(streams, key, from_id), self._streams, until)
+        check_type(bool, initial=initial)
+        if initial and from_id is not None:
+            raise ValueError("initial and from_id exclude each other: remove one")
+        return AsyncWatch(lambda streams: KeyWatch(streams, key, from_id, initial), self._streams, until)
 
     def watch_prefix(self, prefix: str, *, cursor: str = "", until: asyncio.Event | None = None) -> AsyncWatch[Batch]:
         """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.

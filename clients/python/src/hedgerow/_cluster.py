@@ -341,14 +341,19 @@ class Cluster:
         listed = pages(pb.KeysRequest(prefix=prefix), lambda request: self._read(Service.keys, request, timeout))
         return [each.key for page in listed for each in page.keys]
 
-    def watch(self, key: str, *, from_id: str | None = None, until: threading.Event | None = None) -> Watch[Entry]:
+    def watch(
+        self, key: str, *, from_id: str | None = None, initial: bool = False, until: threading.Event | None = None
+    ) -> Watch[Entry]:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.
 
+        With `initial` it yields the current value first, unless the key is absent or deleted. With either option it
+        waits for a database that is down. Without them its start then fails, like `get`.
+
         Example:
-            for entry in cluster.watch("settings", from_id=""):
+            for entry in cluster.watch("settings", initial=True):
                 print(entry.value)
         """
-        return Watch(self._loop, self._async.watch(key, from_id=from_id, until=cast(Any, until)))
+        return Watch(self._loop, self._async.watch(key, from_id=from_id, initial=initial, until=cast(Any, until)))
 
     def watch_prefix(self, prefix: str, *, cursor: str = "", until: threading.Event | None = None) -> Watch[Batch]:
         """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.

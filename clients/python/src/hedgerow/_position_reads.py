@@ -1,16 +1,20 @@
 """The reads with which the watches of keys find their positions."""
 
 import asyncio
+import math
 from collections import deque
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 
 from ._calls import Calls
 from ._connection import Method
 from ._errors import HedgerowError
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._log import logger
 from ._retry_rules import is_transient
 from ._service import Service
+from ._timers import sleep
 from ._types import Entry
 
 NO_APPEND_ID = "-"
@@ -22,6 +26,8 @@ _MAX_STRAGGLERS = 16
 """Reads in progress at which the waiting ones start, all together. So a slow read holds up no others."""
 _MAX_ALONE = 4
 """Maximum reads in requests of their own. No batch carries a large value, or two versions."""
+_RESTART_PAUSE = 1
+"""Seconds after a read that has used up its retries."""
 _NEEDS_TURN = pb.GetResponse()
 """Stands for the response of a call that must wait to travel alone."""
 
@@ -37,6 +43,36 @@ class PositionReads:
         """The error of the last read during which no read has succeeded."""
         self._alone = asyncio.Semaphore(_MAX_ALONE)
         self._waiters: deque[asyncio.Future[HedgerowError | None]] = deque()
+        self._is_outage_logged = False
+        self._has_node_responded = False
+        self._address_check: asyncio.Task[None] | None = None
+
+    async def await_newest(self, key: str, may_retry: Callable[[HedgerowError], Awaitable[bool]]) -> list[Entry]:
+        """Retries `read_newest` after each transient error that `may_retry` accepts."""
+        while True:
+            try:
+                return await self.read_newest(key)
+            except HedgerowError as error:
+                is_final = self._calls.closed.is_aborted or not is_transient(error) or error.retry_delay == math.inf
+                if is_final or not await may_retry(error):
+                    raise
+                if not self._is_outage_logged:
+                    self._is_outage_logged = True
+                    logger.warning("a watch cannot read its key from the database: trying again: %s", error)
+            await sleep(_RESTART_PAUSE)
+
+    async def check_address(self) -> bool:
+        """Returns whether a node has responded to Status, which needs no database. All watches share one call."""
+        if not self._has_node_responded:
+            if self._address_check is None or self._address_check.done():
+                self._address_check = self._calls.start_task(self._call_status())
+            await asyncio.wait([self._address_check])
+        return self._has_node_responded
+
+    async def _call_status(self) -> None:
+        with suppress(HedgerowError):  # each watch raises the error of its own read
+            await self._calls.call(Service.status, pb.StatusRequest(), "read")
+            self._has_node_responded = True
 
     async def read_newest(self, key: str) -> list[Entry]:
         """Returns the newest version. If that is from `no_append`, the newest appended version follows it."""
@@ -73,6 +109,7 @@ class PositionReads:
             raise
         if response is not _NEEDS_TURN:
             self._successes += 1
+            self._is_outage_logged = False
         return response
 
     async def _get_unless_busy(

@@ -31,15 +31,21 @@ def _version_of(entry: Entry) -> _Version:
 class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
     """The position in a key's versions."""
 
-    def __init__(self, streams: Streams, key: str, from_id: str | None) -> None:
+    def __init__(self, streams: Streams, key: str, from_id: str | None, initial: bool = False) -> None:
         super().__init__(streams, KEY)
         self._key = key
         self._after = from_id or ""
         self._position: Literal["unread", "known", "erased"] = "unread" if from_id is None else "known"
         self._newest: _Version | None = None
         self._reading: time_limit | None = None
+        self._initial = initial
+        self._current: Entry | None = None
+        """With `initial`: the value at the start, until the consumer takes it."""
 
     def take(self) -> Entry | None:
+        if (current := self._current) is not None:
+            self._current = None
+            return current
         while self._position == "known":
             try:
                 response = self._take_response()
@@ -56,7 +62,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
         return None
 
     def try_start(self) -> bool:
-        return self._position != "unread"
+        return self._initial or self._position != "unread"
 
     def wait(self) -> Awaitable[None]:
         return super().wait() if self._position == "known" else self._read_position()
@@ -82,7 +88,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
     async def _read_position(self) -> None:
         try:
             async with time_limit(None) as self._reading:
-                newest = await self.streams.position_reads.read_newest(self._key)
+                newest = await self.streams.position_reads.await_newest(self._key, self._may_read_again)
         except TimeoutError:  # by `suspend`
             return
         finally:
@@ -92,8 +98,15 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
         else:
             self._newest = _version_of(newest[0]) if newest else None
             self._after = next((entry.id for entry in newest if entry.id != NO_APPEND_ID), "")
+            self._current = newest[0] if self._initial and newest and not newest[0].deleted else None
         self._position = "known"
         self._note_heartbeat()
+
+    async def _may_read_again(self, error: HedgerowError) -> bool:
+        if self._position == "erased":
+            return True
+        may_start_late = self._initial or error.code == "overloaded"
+        return may_start_late and await self.streams.position_reads.check_address()
 
     def _skip_erased(self, newest: list[Entry]) -> None:
         """Continues after an erased version, such as a purge's. Raises `expired` if a later one may be missing."""

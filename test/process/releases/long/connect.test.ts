@@ -14,7 +14,7 @@ import { until } from "../../../kit/wait.ts";
 
 /** The cases that need only calls of that release. */
 const ITS_CASES =
-  /^a put is read|^a watch of a key|^a held lock|withLock|whileLocked|^a semaphore|^concurrent updates|^after another write/;
+  /^a put is read|^a watch of a key|^with initial, a watch yields|^a held lock|withLock|whileLocked|^a semaphore|^concurrent updates|^after another write/;
 
 test("at a node of 104a0bd9 a client of connect has that node's calls, and the others fail with not_supported", async () => {
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-connect-"));
@@ -22,7 +22,7 @@ test("at a node of 104a0bd9 a client of connect has that node's calls, and the o
   const program = [process.execPath, await RELEASE_104A0BD9.extract(folder)];
   const { url, peer } = await serve(folder, ["--shards", "7"], program);
   const cases = Object.entries(CASES).filter(([title]) => ITS_CASES.test(title));
-  expect(cases).toHaveLength(9);
+  expect(cases).toHaveLength(10);
   for (const [, check] of cases) await runCase(connect, (tools) => check(clientsOf([url], tools)));
 
   const logger = new RecordingLogger();

@@ -1,0 +1,132 @@
+// "Starting a key's watch" of src/client/DESIGN.md.
+import type { Case, Fields, Response, Step } from "../case.ts";
+import { entry, version, watchingKey } from "./items.ts";
+import { ABSENT } from "./responses.ts";
+
+const WITH_INITIAL: Step = { call: "watch", key: "k", initial: true };
+const NO_DATABASE = { error: "unavailable", saying: "the database is down" } as const;
+
+const found = (...entries: Fields[]): Response => ({ message: { entries } });
+
+/** The stream opens after this id, and the watch yields version 3. */
+const continuesAfter = (fromId: string): Step[] => [
+  { request: "WatchLog", with: { fromId }, respond: version(3) },
+  { yields: "v3", of: "k" },
+];
+
+export const WATCH_STARTS: readonly Case[] = [
+  {
+    name: "with initial, a watch yields the current value, and continues after it",
+    steps: [
+      WITH_INITIAL,
+      { request: "Get", respond: found(entry("k", 2, 1)) },
+      [{ yields: "v2" }, ...continuesAfter("v2")],
+    ],
+  },
+  {
+    name: "with initial, an absent key yields its first version first",
+    steps: [WITH_INITIAL, { request: "Get", respond: ABSENT }, continuesAfter("")],
+  },
+  {
+    name: "with initial, a deleted key yields its next version first",
+    steps: [
+      WITH_INITIAL,
+      { request: "Get", respond: found({ ...entry("k", 2, 0), deleted: true }) },
+      continuesAfter("v2"),
+    ],
+  },
+  {
+    name: "with initial, a value from noAppend comes once",
+    steps: [
+      { whenever: "Get", respond: found({ ...entry("k", 2, 1), id: "-" }, entry("k", 1, 1)) },
+      [WITH_INITIAL, { yields: "-" }],
+      {
+        request: "WatchLog",
+        with: { fromId: "v1" },
+        as: "k",
+        respond: { message: { entry: { ...entry("k", 2, 1), id: "-" } }, next: "nothing" },
+      },
+      [{ respondTo: "k", respond: version(3) }, { yields: "v3" }],
+    ],
+  },
+  ...(
+    [
+      ["is down", NO_DATABASE],
+      ["hangs", "nothing"],
+    ] as const
+  ).map(([fault, respond]): Case => ({
+    name: `while the database ${fault}, a watch with initial waits, and logs that once`,
+    client: { timeoutMs: 1_000 },
+    steps: [
+      [{ whenever: "Get", respond }, WITH_INITIAL, { passMs: 4_000 }],
+      { call: "logLines", returns: 1 },
+      { request: "Get", respond: found(entry("k", 2, 1)) },
+      [{ yields: "v2", of: "k" }, ...continuesAfter("v2")],
+    ],
+  })),
+  {
+    name: "if no node ever responds, a watch with initial fails",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      { whenever: "Get", respond: "connection refused" },
+      { whenever: "Status", respond: "connection refused" },
+      [WITH_INITIAL, { fails: "unavailable", afterMs: { min: 300, max: 2_000 } }],
+    ],
+  },
+  {
+    name: "while the database is down, a watch from a version waits",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      { whenever: "Get", respond: NO_DATABASE },
+      { whenever: "WatchLog", delayMs: 3_000, respond: version(1) },
+      [{ call: "watch", key: "k" }, { passMs: 2_000 }],
+      [{ whenever: "Get", respond: ABSENT }, { yields: "v1" }],
+    ],
+  },
+  {
+    name: "while the database is down, a watch for new versions fails with the node's error",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      { whenever: "Get", respond: NO_DATABASE },
+      { call: "watch", key: "k", fromNow: true },
+      { fails: "unavailable", saying: NO_DATABASE.saying, afterMs: { min: 0, max: 1_000 } },
+    ],
+  },
+  {
+    name: "after overloaded a watch for new versions goes on reading its start",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      { whenever: "Get", respond: { error: "overloaded" } },
+      [{ call: "watch", key: "k", fromNow: true }, { passMs: 2_000 }],
+      [{ request: "Get", respond: ABSENT }, ...continuesAfter("")],
+    ],
+  },
+  {
+    name: "after its last version was erased, a watch outlasts an outage of its read",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      watchingKey(),
+      { whenever: "Get", respond: "connection refused" },
+      { whenever: "Status", respond: "connection refused" },
+      [{ respondTo: "k", respond: { error: "invalid_argument" } }, { passMs: 2_000 }],
+      { whenever: "Get", respond: found({ ...entry("k", 2, 1), id: "-" }) },
+      continuesAfter(""),
+    ],
+  },
+  {
+    name: "if a node without its database ends a key's first stream, the watch continues at the next address",
+    client: { addresses: 2 },
+    steps: [
+      [
+        { whenever: "Get", respond: ABSENT },
+        { call: "watch", key: "k" },
+      ],
+      (["a", "b", "a"] as const).flatMap((to): Step[] => [
+        { request: "WatchLog", to, as: "k", respond: "opened" },
+        { passMs: 9_000 },
+        { respondTo: "k", respond: NO_DATABASE },
+      ]),
+      continuesAfter(""),
+    ],
+  },
+];

@@ -15,6 +15,7 @@ histories would also store a snapshot now and then, and replay only the later ed
 """
 
 import json
+import os
 import re
 import signal
 import sys
@@ -119,11 +120,13 @@ class Server(ThreadingHTTPServer):
 
 
 if __name__ == "__main__":
-    node_url, port = sys.argv[1:]
+    # Without arguments it runs in a pod of deploy/attach, and listens on all interfaces.
+    node_url, port = sys.argv[1:] or (os.environ["HEDGEROW_SERVER"], os.environ.get("PORT", "3000"))
+    host, token = "127.0.0.1" if sys.argv[1:] else "", os.environ.get("HEDGEROW_TOKEN")
     # Not close_on_signal, which would close the client before the open requests have ended.
     for stop in signal.SIGTERM, signal.SIGINT:
         signal.signal(stop, lambda *_: sys.exit())  # leaves the blocks, which hands the documents over
-    with hedgerow.attach(node_url, on_key=serve_document) as node:
+    with hedgerow.attach(node_url, token=token, on_key=serve_document) as node:
         node.observe_owned(forget_lost_documents)
-        with Server(("127.0.0.1", int(port)), RequestHandler) as server:
+        with Server((host, int(port)), RequestHandler) as server:
             server.serve_forever()

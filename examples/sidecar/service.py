@@ -5,6 +5,8 @@
     python3 service.py --port 9000 --key-file callback.key
     hedgerow serve --on-send http://127.0.0.1:9000/send --on-broadcast http://127.0.0.1:9000/broadcast \
         --callback-key-file callback.key
+
+Without arguments it runs in a pod of deploy/sidecar.
 """
 
 import argparse
@@ -21,6 +23,7 @@ import hedgerow
 
 MAX_BODY_BYTES = 4 * 1024 * 1024
 MAX_REMEMBERED = 10_000
+POD_KEY_FILE = "/etc/hedgerow/clients/callback-key"
 
 
 class Replies:
@@ -98,8 +101,8 @@ class Service(http.server.ThreadingHTTPServer):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Handles Hedgerow's messages.")
-    parser.add_argument("--port", type=int, required=True)
-    parser.add_argument("--key-file", required=True, help="the file of --callback-key-file, with one key per line")
+    parser.add_argument("--port", type=int, default=9000)
+    parser.add_argument("--key-file", default=POD_KEY_FILE, help="the file of --callback-key-file: one key per line")
     options = parser.parse_args()
     service = Service(options.port, Path(options.key_file).read_text(encoding="utf-8"))
     # Without a handler, process 1 of a container ignores SIGTERM.

@@ -5,10 +5,12 @@
 #   ./service.sh 9000 callback.key
 #   hedgerow serve --on-send http://127.0.0.1:9000/send --on-broadcast http://127.0.0.1:9000/broadcast \
 #       --callback-key-file callback.key
+#
+# Without arguments it runs in a pod of deploy/sidecar.
 set -eu
 
-port=$1
-CALLBACK_KEY_FILE=$2
+port=${1:-9000}
+CALLBACK_KEY_FILE=${2:-/etc/hedgerow/clients/callback-key}
 export CALLBACK_KEY_FILE
 handler=$(dirname "$0")/handle.sh
 

@@ -9,6 +9,7 @@ its clock go on at http://localhost:3001. A real service would take the player f
 """
 
 import json
+import os
 import random
 import re
 import sys
@@ -139,10 +140,12 @@ class RequestHandler(BaseHTTPRequestHandler):
 
 
 if __name__ == "__main__":
-    node_url, port = sys.argv[1:]
+    # Without arguments it runs in a pod of deploy/attach, and listens on all interfaces.
+    node_url, port = sys.argv[1:] or (os.environ["HEDGEROW_SERVER"], os.environ.get("PORT", "3000"))
+    host, token = "127.0.0.1" if sys.argv[1:] else "", os.environ.get("HEDGEROW_TOKEN")
     games = hedgerow.KeyState(Game, on_message=play, on_alarm=time_is_up)
-    with hedgerow.attach(node_url, key_states={"games/": games}, close_on_signal=True) as node:
-        server = ThreadingHTTPServer(("127.0.0.1", int(port)), RequestHandler)
+    with hedgerow.attach(node_url, token=token, key_states={"games/": games}, close_on_signal=True) as node:
+        server = ThreadingHTTPServer((host, int(port)), RequestHandler)
         Thread(target=server.serve_forever, daemon=True).start()
         print(f"open http://localhost:{port}", flush=True)
         node.wait_closed()  # until SIGTERM or Ctrl-C, which hand the games over

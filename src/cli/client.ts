@@ -3,7 +3,7 @@ import { type CallOptions, type Interceptor, makeAnyClient } from "@connectrpc/c
 import { createClient, type HedgerowClient } from "../client/client.ts";
 import { FetchFailure, UnknownMethod } from "../client/transport/connection.ts";
 import type { ClientOptions } from "../client/client-options.ts";
-import { HedgerowError, usageError } from "../errors.ts";
+import { HedgerowError } from "../errors.ts";
 import {
   HedgerowService,
   type StatusRequestSchema,
@@ -14,11 +14,11 @@ import { silentLogger } from "../observe/logger.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_STREAM_TIMEOUT_MS } from "../rpc/limits.ts";
 import type { Runtime } from "../runtime/runtime.ts";
-import { contentLines, settingText, unquoted } from "../runtime/text.ts";
 import type { CliContext } from "./context.ts";
 import { retryLine } from "./exit.ts";
+import { findToken, type TokenChoice } from "./find-token.ts";
+import { isLocalTlsListener } from "./local-listener.ts";
 
-const TOKEN_VARIABLE = "HEDGEROW_TOKEN";
 /** Milliseconds added to a timeout, to receive the node's own error, which is more specific. */
 const GRACE_MS = 500;
 /** Milliseconds of failures after which one line explains why the command is waiting. */
@@ -29,14 +29,9 @@ const RECOVERED_MS = 5_000;
 export type { HedgerowClient };
 
 /** The servers, with paths of files for credentials; null: none. */
-export interface ServerChoice {
-  /** URLs, at least one. They are tried in order, repeatedly. */
-  readonly server: readonly string[];
-  readonly tokenFile?: string | null;
-  /** The token to send if there is no file. Default: that of the variable HEDGEROW_TOKEN. */
-  readonly token?: string | null;
+export interface ServerChoice extends TokenChoice {
   readonly ca?: string | null;
-  /** Accepts any certificate. Default false. */
+  /** Accepts any certificate. Default: only that of the local node at a loopback address, without `ca`. */
   readonly insecure?: boolean;
 }
 
@@ -153,9 +148,11 @@ export class OpenServers implements AsyncDisposable {
 
   /** Throws `invalid_argument` for unreadable files. */
   static async open(context: CliContext, choice: ServerChoice): Promise<OpenServers> {
-    const { server, tokenFile = null, ca = null, insecure = false } = choice;
+    const { server, ca = null } = choice;
+    const insecure =
+      choice.insecure ?? (ca === null && isLocalTlsListener(server, context.environment));
     await using opened = new AsyncDisposableStack();
-    const token = tokenFile === null ? givenToken(context, choice) : await tokenOf(tokenFile);
+    const token = await findToken(context.environment, choice);
     const tls = {
       ...(ca !== null && { ca: await readAuthorities(ca) }),
       ...(insecure && { rejectUnauthorized: false }),
@@ -237,38 +234,6 @@ async function tracing(runtime: Runtime, opened: AsyncDisposableStack): Promise<
     });
   };
   return [trace];
-}
-
-/** The token without a file; undefined if there is none. */
-function givenToken({ environment }: CliContext, { token }: ServerChoice): string | undefined {
-  if (token !== undefined) return token ?? undefined;
-  const text = settingText(environment[TOKEN_VARIABLE] ?? "");
-  return text === "" ? undefined : parseToken(text, TOKEN_VARIABLE);
-}
-
-/** Reads the file for each call, since tokens can change while a command runs. A pipe can be read only once. */
-async function tokenOf(path: string): Promise<() => Promise<string>> {
-  let token = await readToken(path);
-  return async () => (token = await readToken(path).catch(() => token));
-}
-
-/** Reads the token. Throws `invalid_argument` if the file has none. */
-async function readToken(path: string): Promise<string> {
-  const { readSecretFile } = await import("../runtime/secret-file.ts");
-  const { text } = await readSecretFile("--token-file", path);
-  const [first] = contentLines(text);
-  if (first === undefined) {
-    throw usageError(`--token-file ${path} holds no token: give one`);
-  }
-  return parseToken(first.text, `--token-file ${path} line ${first.number}`);
-}
-
-/** Parses a token, which may follow `rw` or `ro`. Throws `invalid_argument` with the `source`, but without the text. */
-function parseToken(text: string, source: string): string {
-  const token = unquoted(text.replace(/^r[wo]\s+/i, ""));
-  if (/^[\w.~+/-]+=*$/.test(token)) return token;
-  const fix = "give one token of letters, digits and - . _ ~ + /";
-  throw usageError(`${source}: ${fix}`);
 }
 
 async function readAuthorities(path: string): Promise<string> {

@@ -10,6 +10,8 @@ export interface Flag<T> extends Setting<T> {
   readonly neverEmpty?: string;
   /** Whether the flag is a condition of a change. A second value is refused, since it would drop the first. */
   readonly isCondition?: boolean;
+  /** A default that depends on other variables. The help shows `fallback`. */
+  readonly fallbackOf?: (environment: Environment) => string;
   /** Whether the flag is missing in help and docs. */
   readonly hidden?: boolean;
 }
@@ -30,6 +32,11 @@ export function flagName(key: string): string {
   return `--${kebab(key)}`;
 }
 
+/** Whether the command line has the flag of this key. For commands without operands, which could look like flags. */
+export function isTyped(argv: readonly string[], key: string): boolean {
+  return argv.some((word) => word.split("=")[0] === flagName(key));
+}
+
 /** `peerAddr` -> `HEDGEROW_PEER_ADDR` */
 export function environmentName(key: string): string {
   return `HEDGEROW_${kebab(key).replaceAll("-", "_").toUpperCase()}`;
@@ -48,7 +55,8 @@ export function resolveFlags<F extends FlagSet>(
   const config: Record<string, unknown> = {};
   for (const [key, flag] of Object.entries(flags)) {
     const variable = flag.typedOnly ? undefined : environment[environmentName(key)];
-    config[key] = resolveFlag(key, flag, given[key], variable);
+    const fallback = flag.fallbackOf?.(environment) ?? flag.fallback;
+    config[key] = resolveFlag(key, { ...flag, fallback }, given[key], variable);
   }
   return config as Config<F>;
 }

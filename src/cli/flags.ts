@@ -3,6 +3,7 @@ import { inSection, type SectionSettings } from "../node/options/setting.ts";
 import { SETTINGS } from "../node/options/settings.ts";
 import { LOG_FORMATS, LOG_LEVELS } from "../observe/format.ts";
 import type { Config } from "./flag.ts";
+import { DEFAULT_HTTP_ADDR, localListenerUrl } from "./local-listener.ts";
 import * as values from "./values.ts";
 
 export const DEFAULT_CALLBACK_GRACE_MS = 60_000;
@@ -20,7 +21,7 @@ export const SERVE_FLAGS = {
   ...inSection("Listeners", {
     httpAddr: {
       ...values.listenAddress,
-      fallback: "127.0.0.1:9090",
+      fallback: DEFAULT_HTTP_ADDR,
       help: "client API, dashboard and probes; without a host: on all IPv4 interfaces, and all IPv6 ones if the peer address is IPv6",
     },
     grpcAddr: {
@@ -139,12 +140,13 @@ export const JSON_FLAG = typedFlags("Output", {
 export const SERVER_FLAGS = inSection("Server", {
   server: {
     ...values.serverList,
-    fallback: "http://127.0.0.1:9090",
+    fallback: `http://${DEFAULT_HTTP_ADDR}`,
+    fallbackOf: localListenerUrl,
     help: "URL of a node's HTTP listener; of several URLs, the first that responds is used",
   },
   tokenFile: {
     ...values.optionalPath,
-    help: "file with the token to send, its first rw TOKEN or ro TOKEN line; empty: the token in HEDGEROW_TOKEN, or none",
+    help: "file with the token to send, its first rw TOKEN or ro TOKEN line; empty: the token in HEDGEROW_TOKEN, or the local node's",
   },
   ca: {
     ...values.optionalPath,

@@ -1,29 +1,30 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
-import { HedgerowError } from "../../errors.ts";
-import type {
-  NodeSettings,
-  StatusRequestSchema,
-  StatusResponse,
-} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { parseTokenList } from "../../http/access/tokens.ts";
-import { isWildcard } from "../../runtime/hosts.ts";
-import { joinAddress, splitAddress } from "../../node/address.ts";
+import type { NodeSettings, StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { passed, type Finding } from "../../observe/finding.ts";
 import { Operation } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { StoreReport } from "../../store/adapter.ts";
 import { NO_STORE } from "../../store/open.ts";
 import { describeZoneRules } from "../../schedules/zone-rules.ts";
-import { OpenServers, readStatus, type ServerChoice } from "../client.ts";
+import { OpenServers, type ServerChoice } from "../client.ts";
 import { command } from "../command.ts";
 import { withOneLeader } from "../commands/attach-report.ts";
 import type { CliContext } from "../context.ts";
 import { checkAlarms } from "./alarms.ts";
+import { AskedNode } from "./asked-node.ts";
 import { checkClocks } from "./clock.ts";
 import { checkCluster } from "./cluster.ts";
-import { checkGrpcPort, checkHttpPort, checkPeerPort, checkPeers } from "./network.ts";
+import {
+  checkGrpcPort,
+  checkHttpPort,
+  checkPeerPort,
+  checkPeers,
+  nodeNameOf,
+  ownMemberOf,
+} from "./network.ts";
 import { checkProcesses } from "./processes.ts";
 import { checkStore, type StoreTarget } from "./store.ts";
 import { stoppable } from "../exit.ts";
-import { JSON_FLAG, SERVE_FLAGS, type ServeConfig } from "../flags.ts";
+import { JSON_FLAG, SERVE_FLAGS, SERVER_FLAGS, type ServeConfig } from "../flags.ts";
 import { checkListeners } from "../serve/listeners.ts";
 import { maskedOutput } from "../masked-output.ts";
 import { printJson, table } from "../output.ts";
@@ -32,6 +33,13 @@ const ASK_TIMEOUT_MS = 1_000;
 /** Longer than the node waits for its peers. */
 const ASK_MEMBERS_TIMEOUT_MS = 6_000;
 const WHOLE_CLUSTER = { askMembers: true, askProcesses: true };
+const UNCHECKED_STORE: StoreReport = {
+  findings: [
+    passed("store", "warning: not checked from here: give --store, or run doctor beside a node"),
+  ],
+  writtenMs: null,
+  leader: null,
+};
 
 const { peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTokens, clientTlsCert } = SERVE_FLAGS;
 const { store, lockTable, lockName, logTable, lease, join } = SERVE_FLAGS;
@@ -50,6 +58,7 @@ export default command({
     logTable,
     lease,
     join,
+    ...SERVER_FLAGS,
     ...JSON_FLAG,
   },
   run: stoppable(async (context, config) => {
@@ -57,15 +66,16 @@ export default command({
     const { clock } = runtime;
     using asking = new Operation(clock, "doctor", { signal: stop }, Infinity);
     await checkListeners(config);
-    const running = await readNodeStatus(context, config, ASK_TIMEOUT_MS);
-    const answered =
-      running && (await readNodeStatus(context, config, ASK_MEMBERS_TIMEOUT_MS, WHOLE_CLUSTER));
+    const node = new AskedNode(context, config);
+    const running = await node.readStatus(node.isLocal ? ASK_TIMEOUT_MS : ASK_MEMBERS_TIMEOUT_MS);
+    const answered = running && (await node.readStatus(ASK_MEMBERS_TIMEOUT_MS, WHOLE_CLUSTER));
     const members = running?.members.map(({ address }) => address) ?? [];
     const target = { ...storeOf(config, running?.settings), leaseMs: config.lease, members };
-    const own = running?.members.find(({ name }) => name === running.node);
-    const isDefaultAddr = config.peerAddr === SERVE_FLAGS.peerAddr.fallback;
-    const peerAddr = (isDefaultAddr && own?.address) || config.peerAddr;
-    const storage = await asking.race(checkStore(target, runtime));
+    // Another node's store may be a file of its machine, or need a password.
+    const storage =
+      node.isLocal || isStoreGiven(config)
+        ? await asking.race(checkStore(target, runtime))
+        : UNCHECKED_STORE;
     const peers = new Set([...members, ...config.join]);
     if (storage.leader !== null) peers.add(storage.leader);
     const hasOwnLeader = target.spec !== NO_STORE && !running?.goLeader;
@@ -73,18 +83,21 @@ export default command({
       ...storage.findings,
       passed("time zones", describeZoneRules()),
       ...checkClocks(clock, storage.writtenMs),
-      await checkHttpPort(config.httpAddr, running, clock),
-      ...(config.grpcAddr === null ? [] : [await checkGrpcPort(config.grpcAddr, running, clock)]),
-      await checkPeerPort(peerAddr, running, clock),
-      ...(await asking.race(checkPeers(peers, clock))),
-      ...(running === null ? [noNodeFinding(config.httpAddr)] : []),
+      ...(node.isLocal && !node.isWaiting ? await checkPorts(config, running, clock) : []),
+      ...(node.isLocal ? await asking.race(checkPeers(peers, clock)) : []),
+      ...(node.isLocal || running === null
+        ? []
+        : [passed("server", `the node ${nodeNameOf(running)} responds`)]),
+      ...node.checkResponse(),
       ...checkCluster(
         answered?.cluster?.nodes ?? [],
         hasOwnLeader ? storage.leader : undefined,
         answered?.attach?.nodes,
       ),
       ...checkProcesses(answered?.attach && withOneLeader(answered.attach, answered.leader)),
-      ...(running === null ? [] : await asking.race(checkNodeAlarms(context, config, running))),
+      ...(running === null
+        ? []
+        : await asking.race(checkNodeAlarms(context, node.choice, running))),
     ];
     const rows = findings.map(({ ok, check, says }) => [ok ? "ok" : "FAIL", check, says]);
     const stdout = maskedOutput(context.stdout, context);
@@ -94,13 +107,26 @@ export default command({
   }),
 });
 
-/** Only a warning, since `doctor` also runs before the first start. */
-function noNodeFinding(httpAddr: string): Finding {
-  const fix = "if a cluster runs, give the --http-addr of a node on this machine";
-  return passed("nodes", `warning: no node was checked, since none answers on ${httpAddr}: ${fix}`);
+async function checkPorts(
+  flags: Pick<ServeConfig, "httpAddr" | "grpcAddr" | "peerAddr">,
+  running: StatusResponse | null,
+  clock: Clock,
+): Promise<Finding[]> {
+  const own = ownMemberOf(running);
+  const isDefaultAddr = flags.peerAddr === SERVE_FLAGS.peerAddr.fallback;
+  return [
+    await checkHttpPort(flags.httpAddr, running, clock),
+    ...(flags.grpcAddr === null ? [] : [await checkGrpcPort(flags.grpcAddr, running, clock)]),
+    await checkPeerPort((isDefaultAddr && own?.address) || flags.peerAddr, running, clock),
+  ];
 }
 
 type StoreFlags = Pick<ServeConfig, "store" | "lockTable" | "lockName" | "logTable">;
+
+function isStoreGiven(flags: StoreFlags): boolean {
+  const keys = ["store", "lockTable", "lockName", "logTable"] as const;
+  return keys.some((key) => flags[key] !== SERVE_FLAGS[key].fallback);
+}
 
 /** The store to check: from the flags, or else that of the running node. */
 function storeOf(
@@ -108,49 +134,15 @@ function storeOf(
   running: NodeSettings | undefined,
 ): Omit<StoreTarget, "leaseMs"> {
   const { store: spec, lockTable, lockName, logTable } = flags;
-  const keys = ["store", "lockTable", "lockName", "logTable"] as const;
-  const isDefault = keys.every((key) => flags[key] === SERVE_FLAGS[key].fallback);
-  if (isDefault && running !== undefined) return { ...running, spec: running.store };
+  if (!isStoreGiven(flags) && running !== undefined) return { ...running, spec: running.store };
   return { spec, lockTable, lockName, logTable: logTable ?? "" };
-}
-
-type NodeFlags = Pick<
-  ServeConfig,
-  "httpAddr" | "clientTokenFile" | "clientTokens" | "clientTlsCert"
->;
-
-/** The node on this machine with these flags. */
-function localNode(flags: NodeFlags): ServerChoice {
-  const { httpAddr, clientTokenFile: tokenFile, clientTokens, clientTlsCert } = flags;
-  const { host, port } = splitAddress(httpAddr);
-  const at = joinAddress(host === "" || isWildcard(host) ? "127.0.0.1" : host, port);
-  const url = `${clientTlsCert === null ? "http" : "https"}://${at}`;
-  const [listed] = clientTokens === null ? [] : parseTokenList(clientTokens, "--client-tokens");
-  // `insecure`, since the certificate has the node's public name, not this machine's loopback address.
-  return { server: [url], tokenFile, token: listed?.token ?? null, insecure: true };
 }
 
 async function checkNodeAlarms(
   context: CliContext,
-  flags: NodeFlags,
+  choice: ServerChoice,
   { members, leader }: StatusResponse,
 ): Promise<Finding[]> {
-  await using node = await OpenServers.open(context, localNode(flags));
+  await using node = await OpenServers.open(context, choice);
   return await checkAlarms(node.client({ retries: 0 }), members, leader);
-}
-
-/** Status of the node on this machine with these flags; null if none is running. Throws `unauthenticated`. */
-async function readNodeStatus(
-  context: CliContext,
-  flags: NodeFlags,
-  timeoutMs: number,
-  request: MessageInitShape<typeof StatusRequestSchema> = {},
-): Promise<StatusResponse | null> {
-  try {
-    return await readStatus(context, localNode(flags), timeoutMs, request);
-  } catch (error) {
-    if (!HedgerowError.is(error, "unauthenticated")) throw error;
-    const message = `the node on ${flags.httpAddr} asks for a token: give its --client-token-file or HEDGEROW_CLIENT_TOKENS`;
-    throw new HedgerowError(error.code, message, { cause: error });
-  }
 }

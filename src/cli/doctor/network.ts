@@ -1,7 +1,7 @@
 import { connect as connectPlain, type Socket } from "node:net";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { isAddress, isWildcard } from "../../runtime/hosts.ts";
-import type { StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { MemberStatus, StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { resolvePeerAddress, splitAddress } from "../../node/address.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -10,6 +10,17 @@ import { failed, failedBy, passed, type Finding } from "../../observe/finding.ts
 /** Milliseconds for a connection, and for the response of a listener. */
 const DIAL_TIMEOUT_MS = 1_000;
 
+/** The member that has sent this status. A crashed predecessor may still be listed at its address. */
+export function ownMemberOf(status: StatusResponse | null): MemberStatus | undefined {
+  return status?.members
+    .filter(({ name, address }) => address === status.node || name === status.node)
+    .sort((a, b) => Number(b.incarnation - a.incarnation))[0];
+}
+
+export function nodeNameOf(status: StatusResponse): string {
+  return ownMemberOf(status)?.name ?? status.node;
+}
+
 /** Checks the HTTP listener's port: free, or used by the node with the status `running`. */
 export async function checkHttpPort(
   address: string,
@@ -17,7 +28,7 @@ export async function checkHttpPort(
   clock: Clock,
 ): Promise<Finding> {
   if (running !== null)
-    return passed("http port", `${address} is served by the node ${running.node}`);
+    return passed("http port", `${address} is served by the node ${nodeNameOf(running)}`);
   return checkPort("http port", withHost(address), "--http-addr", clock);
 }
 
@@ -44,7 +55,7 @@ export async function checkPeerPort(
 ): Promise<Finding> {
   try {
     const { address } = await resolvePeerAddress(given);
-    const own = running?.members.find(({ name }) => name === running.node);
+    const own = ownMemberOf(running);
     if (own?.address === address) return passed("peer port", `${address} is served by ${own.name}`);
     return await checkPort("peer port", address, "--peer-addr", clock);
   } catch (error) {

@@ -79,6 +79,10 @@ describeWithPostgres("a node that waits for its store", () => {
     const [line] = await node.waitForOutput(WAITING);
     expect(line).toContain("does not exist");
     await expectLiveAndUnready(url);
+    const doctor = await cli(["doctor", "--http-addr", new URL(url).host, "--store", "none"]);
+    expect(doctor.stdout.match(/^FAIL.*/gm)).toEqual([
+      expect.stringContaining("waiting for its database"),
+    ]);
     await createDatabase("wait_repair");
     await untilReady(url);
   });

@@ -81,6 +81,8 @@ type AttachedNode struct {
 	// established closes at the first response of the first stream. A refusal before that goes to refused.
 	established chan struct{}
 	refused     chan *Error
+	// Whether the node has named a retry delay, as it does while it waits for its database. That renews the default wait.
+	isAskedToWait atomic.Bool
 
 	// leaving ends when Close has drained the handlers. workEnded closes when the work has ended or had its time, and detached last.
 	leaving             context.Context
@@ -95,8 +97,9 @@ type AttachedNode struct {
 // Attach attaches this process to the node at address, such as "http://127.0.0.1:9090". The node needs the flag
 // --attach. Give the address of one node, not that of a load balancer.
 //
-// Attach waits for a node that is starting: until the deadline of ctx, by default for a minute. ctx limits only that
-// wait, and the attachment lasts until [Client.Close]. With [AttachConfig.Background] it does not wait.
+// Attach waits for a node that is starting: until the deadline of ctx, or without one for a minute, which is renewed
+// while the node waits for its database. ctx limits only that wait, and the attachment lasts until [Client.Close].
+// With [AttachConfig.Background] it does not wait.
 func Attach(ctx context.Context, address string, config AttachConfig) (*AttachedNode, error) {
 	if len(config.Addresses) > 0 {
 		return nil, usageError("AttachConfig has Addresses: remove them, since a process attaches only to the node at address")
@@ -116,7 +119,11 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	if config.Background {
 		return n, nil
 	}
-	if failure := n.awaitEstablished(ctx); failure != nil {
+	failure = n.awaitEstablished(ctx)
+	for failure != nil && failure.Code == ErrTimeout && !hasEnded(ctx) && n.isAskedToWait.Swap(false) {
+		failure = n.awaitEstablished(ctx)
+	}
+	if failure != nil {
 		n.Close()
 		return nil, failure
 	}
@@ -213,6 +220,9 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 
 // report handles a failed request of the attachment. A refusal fails Attach, and later it is only logged.
 func (n *AttachedNode) report(source outageSource, failure *Error) {
+	if failure.Code == ErrUnavailable && failure.RetryDelay > 0 {
+		n.isAskedToWait.Store(true)
+	}
 	switch {
 	case n.leaving.Err() != nil: // Close reports a failed Detach
 	case n.hasStarted() || failure.isTransient() || failure.Code == ErrClaimLost:

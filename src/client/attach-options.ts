@@ -18,7 +18,7 @@ export interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "add
    * are logged, and the process tries again. Excludes `waitMs` and `signal`. Default false.
    */
   readonly background?: boolean | undefined;
-  /** Milliseconds that `attach` waits for a node that is starting. Default 60,000. */
+  /** Milliseconds that `attach` waits for a node that is starting. Default: 60,000, renewed while the node waits for its database. */
   readonly waitMs?: number | undefined;
   /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
   readonly signal?: AbortSignal | undefined;

@@ -552,9 +552,9 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "default wait for a starting node",
       ms: 60_000,
-      why: "The node starts beside the process, and may first wait for its database.",
+      why: "The node starts beside the process. The wait begins again while the node waits for its database.",
       typescript: "attach-loop.ts WAIT_MS",
-      python: "_attach/async_cluster.py _DEFAULT_ATTACH_TIMEOUT",
+      python: "process.py _DEFAULT_WAIT",
       go: "defaultAttachTimeout",
     },
     {

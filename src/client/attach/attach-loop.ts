@@ -38,6 +38,8 @@ export class AttachLoop {
   /** Settles at the first stream's first response, or at a refusal before it. */
   readonly #opened = Promise.withResolvers<void>();
   #lastFailure: HedgerowError | null = null;
+  /** Whether the node has named a retry delay, as it does while it waits for its database. That renews the default wait. */
+  #isAskedToWait = false;
 
   constructor(private readonly options: AttachLoopOptions) {}
 
@@ -49,12 +51,17 @@ export class AttachLoop {
   /** Starts the loop, and resolves at the first stream's first response. The loop goes on even if this fails. */
   async start(wait: CallOptions): Promise<void> {
     const { runtime, closing } = this.options;
-    using waiting = new Operation(runtime.clock, "attach", wait, WAIT_MS, closing);
     void this.#stayAttached();
-    try {
-      await waiting.race(this.#opened.promise);
-    } catch (error) {
-      throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
+    for (;;) {
+      using waiting = new Operation(runtime.clock, "attach", wait, WAIT_MS, closing);
+      try {
+        return await waiting.race(this.#opened.promise);
+      } catch (error) {
+        if (!HedgerowError.is(error, "timeout")) throw error;
+        if (wait.timeoutMs !== undefined || !this.#isAskedToWait)
+          throw this.#noNodeError(waiting.timeoutMs);
+        this.#isAskedToWait = false;
+      }
     }
   }
 
@@ -80,6 +87,7 @@ export class AttachLoop {
     const { closing, logger, outages } = this.options;
     const error = withOlderReleaseFix(HedgerowError.from(thrown));
     this.#lastFailure = error;
+    this.#isAskedToWait ||= asksToWait(error);
     if (closing.aborted)
       logger.debug("a call has failed while closing", { method, ...errorFields(error) });
     else if (this.isProgramRunning || isTemporary(error)) outages.failed(method, error);
@@ -121,6 +129,12 @@ export class AttachLoop {
 
   #noNodeError(waitMs: number): HedgerowError {
     const cause = this.#lastFailure ?? undefined;
+    if (cause !== undefined && asksToWait(cause))
+      return new HedgerowError(
+        "unavailable",
+        `attach: not done within ${waitMs} ms: ${cause.message}`,
+        { cause },
+      );
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
     const fix = "start one with --attach, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
@@ -133,6 +147,10 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
     return { prefix, handlesAlarm: timeoutMs !== null, alarmTimeoutMs: timeoutMs ?? 0 };
   });
   return { handlers };
+}
+
+function asksToWait({ code, retryDelayMs = 0 }: HedgerowError): boolean {
+  return code === "unavailable" && retryDelayMs > 0;
 }
 
 function isTemporary(error: HedgerowError): boolean {

@@ -277,6 +277,16 @@ export const ATTACHED_GRANTS: readonly Case[] = [
     ],
   },
   {
+    name: "attach waits beyond its minute while the node names a retry delay, as it does without its database",
+    steps: [
+      { whenever: "Attach", respond: { error: "unavailable", retryDelayMs: 50 } },
+      { call: "attach" },
+      { passMs: 61_000 },
+      NODE,
+      { returns: null, afterMs: { min: 0, max: 1_100 } },
+    ],
+  },
+  {
     name: "a refusal that a read would not repeat fails attach at once",
     steps: [
       { call: "attach" },

@@ -22,14 +22,12 @@ from .._types import Fence, Member
 from .fences import refusing_none_fence
 from .grant import Grant
 from .handler_call import Handler, current_callers
-from .process import AttachedProcess
+from .process import AttachedProcess, AttachWait
 from .runners import HandlerRunner, TaskRunner
 from .sigterm import handling_sigterm
 from .step_handlers import StepHandler, step_handlers_of
 from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
 
-_DEFAULT_ATTACH_TIMEOUT = 60
-"""Seconds. The node starts beside the process, and may first wait for its database."""
 _KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROADCAST, "on_key": pb.DeliveryKind.KEY}
 
 
@@ -76,12 +74,11 @@ def attach_async(
     return node
 
 
-def attach_wait_of(attach_timeout: Seconds | None, background: bool) -> float | None:
-    """Seconds to wait for the first attachment. None in the background."""
+def attach_wait_of(attach_timeout: Seconds | None, background: bool) -> AttachWait:
     check_background(background, attach_timeout=attach_timeout)
     if background:
-        return None
-    return _DEFAULT_ATTACH_TIMEOUT if attach_timeout is None else seconds_of("attach_timeout", attach_timeout)
+        return "background"
+    return "default" if attach_timeout is None else seconds_of("attach_timeout", attach_timeout)
 
 
 def given(**functions: Any) -> dict[str, Any]:
@@ -117,7 +114,7 @@ class AsyncAttachedCluster(AsyncCluster):
         self,
         connection: Connection,
         timeout: Seconds,
-        attach_timeout: float | None,
+        attach_timeout: AttachWait,
         handlers: Mapping[str, Callable[[bytes, Any], object]],
         step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,

@@ -26,6 +26,7 @@ from .._timers import Timer
 from .._types import Member
 from .async_cluster import AsyncAttachedCluster, attach_wait_of, connection_to, given, lookup_request
 from .fences import refusing_none_fence
+from .process import AttachWait
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
 from .step_handlers import StepHandler, step_handlers_of
@@ -75,7 +76,8 @@ def attach(
             Raises `not_found` unless the cluster has each prefix, as by the nodes' `--state-prefix`, and
             `not_supported` at a node before 0.6.0.
         on_gap: Called when the process may have missed a broadcast: drop your cache.
-        attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds.
+        attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds, renewed while the node waits
+            for its database.
         background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
             nothing. A refusal is logged, and the process tries again.
         max_handler_threads: Maximum handlers that run at once. Further messages wait, and fail shortly before
@@ -114,7 +116,7 @@ class AttachedCluster(Cluster):
         self,
         connection: Connection,
         timeout: Seconds,
-        attach_timeout: float | None,
+        attach_timeout: AttachWait,
         max_handler_threads: int,
         handlers: dict[str, Callable[[bytes, Any], object]],
         step_handlers: Mapping[str, StepHandler],

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from typing import Literal
 
 from .._callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
 from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
@@ -33,6 +34,11 @@ from .shards import shard_of
 from .step_handlers import StepHandler
 from .types import OwnedChange
 
+AttachWait = float | Literal["default", "background"]
+"""How long to wait for the first attachment. A number is in seconds."""
+
+_DEFAULT_WAIT = 60
+"""Seconds. The node starts beside the process."""
 _ATTACH_TIMEOUT = 5
 """Seconds for one call of Attach. The node responds from its memory, so a silent one gets the next request soon."""
 _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 10
@@ -73,6 +79,8 @@ class AttachedProcess:
         )
         self._owned_notifier = OwnedNotifier(self._observing, self._on_announced)
         self._is_in_background = False
+        self._is_asked_to_wait = False
+        """Whether the node has named a retry delay, as while it waits for its database. Renews the default wait."""
         self._attachment: Attachment | None = None
         self._attaching: asyncio.Task[None] | None = None
         self._settled = asyncio.Event()
@@ -91,18 +99,21 @@ class AttachedProcess:
             raise RuntimeError("the client is not attached yet: use `async with` or `await` on attach_async()")
         return self._attachment
 
-    async def attach(self, timeout: float | None) -> None:
-        """Waits for the first attachment, or for None attaches in the background. Deliveries await `start_handlers`."""
+    async def attach(self, wait: AttachWait) -> None:
+        """Waits for the first attachment, or attaches in the background. Deliveries await `start_handlers`."""
         self._closed.raise_if_set()
         if self._attaching is None:
             self._attaching = asyncio.create_task(self._keep_attached())
             if (on_gap := self._on_gap) is not None:
                 self._gap_observers.add(lambda _: on_gap())
-        if timeout is None:
+        if wait == "background":
             self._is_in_background = True
             self._settled.set()
             return
-        await wait_for_event(self._settled, timeout)
+        await wait_for_event(self._settled, _DEFAULT_WAIT if wait == "default" else wait)
+        while wait == "default" and self._is_asked_to_wait and not self._settled.is_set():
+            self._is_asked_to_wait = False
+            await wait_for_event(self._settled, _DEFAULT_WAIT)
         if self._attaching.done() and not self._attaching.cancelled():
             self._attaching.result()
         self._closed.raise_if_set()
@@ -224,6 +235,7 @@ class AttachedProcess:
 
     def on_error(self, error: HedgerowError) -> None:
         """A refusal fails the first attachment, unless the node has only restarted."""
+        self._is_asked_to_wait |= error.code == "unavailable" and error.retry_delay > 0
         if not self._settled.is_set() and not is_transient(error) and error.code != "claim_lost":
             self._refusal = error
             self._settled.set()

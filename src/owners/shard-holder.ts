@@ -1,4 +1,4 @@
-import { HedgerowError, messageOf } from "../errors.ts";
+import { type HedgerowError, messageOf } from "../errors.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions, Timer } from "../runtime/runtime.ts";
@@ -170,9 +170,7 @@ export class ShardHolder {
       const changed = this.changed();
       const claim = this.claim(shard);
       if (claim !== null || !this.isOwn(shard)) return claim;
-      await operation.race(changed).catch((error: unknown) => {
-        throw (HedgerowError.is(error, "timeout") && this.storeError(operation.what)) || error;
-      });
+      await operation.race(changed);
     }
   }
 

@@ -66,12 +66,21 @@ export class OwnerSearch {
       if (HedgerowError.is(failure, "timeout")) takeTimeoutMs *= 2;
       return !HedgerowError.is(failure, "invalid_argument");
     };
-    return await callOwner({ shardHolder, shard, runtime, operation, mayRetry }, async (owner) => {
+    const found = callOwner({ shardHolder, shard, runtime, operation, mayRetry }, async (owner) => {
       if (shardHolder.claim(shard) !== null || shardHolder.isOwn(shard)) return here(operation);
       if (owner === null) throw new HedgerowError("unavailable", "no node owns the key: try again");
       using taking = this.operation(signal, Math.min(takeTimeoutMs, operation.remainingMs()));
       return await there(owner.address, taking);
     });
+    try {
+      return await found;
+    } catch (error) {
+      const cause = signal.aborted ? null : shardHolder.storeError(operation.what);
+      if (cause === null) throw error;
+      // The application's users get this text, so it leaves out the database's address and error.
+      const problem = "no node owns the key while the database is unreachable";
+      throw new HedgerowError("unavailable", `${problem}: try again`, { cause });
+    }
   }
 
   /** Waits for this node's claim if this node should own the key. Throws `notOwnerError`. */

@@ -30,6 +30,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "initialBackoff",
     },
     {
+      what: "pause after a watch's read has used up its retries",
+      ms: 1_000,
+      why: "Thousands of watches may wait for the database, and each read has had its own back-off.",
+      typescript: "client-watches.ts RESTART_PAUSE_MS",
+      python: "_position_reads.py _RESTART_PAUSE",
+      go: "watchRestartPause",
+    },
+    {
       what: "longest pause between attempts",
       ms: 1_000,
       why: "A client finds a node that has recovered within a second.",

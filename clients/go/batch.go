@@ -153,7 +153,7 @@ func (b *batch) receive() error {
 	now, wire := time.Now(), make([]*pb.BatchedCall, len(b.calls))
 	for i, call := range b.calls {
 		deadline, _ := call.ctx.Deadline()
-		call.wire.TimeoutMs = uint32(min(max(deadline.Sub(now).Milliseconds(), 1), math.MaxInt32))
+		call.wire.TimeoutMs = uint32(min(nodeTimeoutMs(deadline.Sub(now)), math.MaxInt32))
 		wire[i] = &call.wire
 	}
 	for results, err := range b.queue.send(b.ctx, wire) {

@@ -69,6 +69,7 @@ func callEndpoints[Response any](
 	retries := retrier{client: c, policy: p, deadline: deadline}
 	for ctx.Err() == nil {
 		endpoint := c.current.Load()
+		retries.margin = responseMargin(time.Until(deadline))
 		response, err = hedgedAttempt(ctx, endpoint, &retries, attempt)
 		if err == nil {
 			return response, nil

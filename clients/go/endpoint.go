@@ -136,6 +136,7 @@ func (e *endpoint) Do(request *http.Request) (*http.Response, error) {
 	if attachment := e.attachment.Load(); attachment != nil {
 		request.Header.Set("Hedgerow-Attachment", attachment.Attachment)
 	}
+	setNodeTimeout(request)
 	if err := bufferBody(request); err != nil {
 		return nil, e.connectionError(err)
 	}

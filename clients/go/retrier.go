@@ -27,6 +27,8 @@ type retrier struct {
 	client   *Client
 	policy   policy
 	deadline time.Time
+	// The responseMargin at the start of the current attempt. It is no time for another attempt.
+	margin time.Duration
 	// Number of the current attempt, from 0.
 	attempt int
 	// Failure of the latest attempt. nil before the first failure.
@@ -66,7 +68,7 @@ func (r *retrier) hedgeDelay(remaining time.Duration) (time.Duration, bool) {
 // awaitNextAttempt makes the pause after a failed attempt. It returns false at once if no attempt may follow.
 func (r *retrier) awaitNextAttempt(ctx context.Context) bool {
 	pause, remaining := r.client.retryDelay(r.attempt, r.last), time.Until(r.deadline)
-	if !r.isSafeToRepeat() || r.wasLastWait(remaining) || r.isTooLate(pause, remaining) {
+	if !r.isSafeToRepeat() || r.wasLastWait(remaining) || r.isTooLate(pause, remaining-r.margin) {
 		return false
 	}
 	if r.policy.writes && r.last.isOutcomeUnknown() {

@@ -3,6 +3,7 @@ import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
 import { BROADCASTS } from "./cases/broadcasts.ts";
+import { DEADLINES } from "./cases/deadlines.ts";
 import { FEEDS } from "./cases/feeds.ts";
 import { FENCES } from "./cases/fences.ts";
 import { HANDLERS } from "./cases/handlers.ts";
@@ -29,6 +30,7 @@ import { RunnerProcess } from "./runner-process.ts";
 
 const TABLE: Readonly<Record<string, readonly Case[]>> = {
   retries: RETRIES,
+  deadlines: DEADLINES,
   "unknown outcomes": UNKNOWN_OUTCOMES,
   broadcasts: BROADCASTS,
   fences: FENCES,

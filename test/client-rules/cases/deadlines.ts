@@ -1,0 +1,22 @@
+// "What is repeated" of src/client/DESIGN.md: a client leaves its node the time to respond.
+import type { Call, Case, Method } from "../case.ts";
+
+const CALLS: readonly (readonly [Call, Method, number])[] = [
+  [{ call: "send" }, "Send", 10_000],
+  [{ call: "sendToOwner", key: "k" }, "SendToOwner", 1_000],
+  [{ call: "broadcast" }, "Broadcast", 1_000],
+  [{ call: "get", key: "k" }, "Get", 1_000],
+];
+
+export const DEADLINES: readonly Case[] = CALLS.flatMap(([call, request, timeoutMs]) =>
+  (["timeout", "unavailable"] as const).map((error) => ({
+    name: `if the node ends a ${call.call} with ${error} just after its timeout, the program gets that error`,
+    steps: [
+      { ...call, timeoutMs },
+      { request, as: "slow", respond: "nothing" },
+      [{ passTimeoutOf: "slow" }, { passMs: 20 }],
+      { respondTo: "slow", respond: { error, saying: "the true cause" } },
+      { fails: error, saying: "the true cause", afterMs: 0 },
+    ],
+  })),
+);

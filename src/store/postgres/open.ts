@@ -20,7 +20,6 @@ import { postgresSettings } from "./settings.ts";
 import { lostGuarantees, ServerReader } from "./connection/server-reader.ts";
 import { serverHistory } from "./connection/server-history.ts";
 import { postgresShards } from "./shards.ts";
-import { TIMELINE } from "./sql.ts";
 import { TableOrder } from "./schema/table-order.ts";
 import { qualifyTables, type Tables } from "./schema/tables.ts";
 
@@ -77,9 +76,6 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
      */
     async identity(call = {}) {
       const id = await databaseId(settings, options.runtime.random, call);
-      // A connection from before the tables' creation lacks their oids. This statement replaces it.
-      if (connector.servers.current.tables === null)
-        await own.read("check the server", call, `SELECT ${TIMELINE}`);
       const server = connector.servers.current;
       await adoptRows(own, tables, server, connector.logger, call);
       return `postgres/${server.system}/${server.database}/${id}`;
@@ -100,11 +96,12 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
 async function findTables(
   own: ConnectionLane,
   reads: ConnectionLane,
-  { address }: Connector,
+  { address, reader }: Connector,
   options: PostgresOptions,
 ): Promise<{ readonly tables: Tables; readonly order: TableOrder }> {
   const call = { signal: options.signal };
   const tables = await prepareTables(own, address, options, call);
+  reader.expectsTables = true;
   const order = new TableOrder(reads, tables);
   if (options.logTable !== "") await order.readAbilities(call);
   return { tables, order };
@@ -125,6 +122,7 @@ export async function applySchema(
       options,
       rest(),
     );
+    connector.reader.expectsTables = true;
     const added = created.map((table) => `table ${table}`);
     if (options.logTable === "") return added;
     const migration = new Migration(lane, qualifyTables(options, catalog.schema), connector.logger);

@@ -157,7 +157,10 @@ export class ConnectionPool {
   /** Assigns idle connections to waiters, and checks or opens connections for the others. */
   #dispatch(): void {
     if (this.closed.aborted) return;
-    this.#dropIdle((connection) => this.connector.servers.isOutdated(connection.server));
+    this.#dropIdle(
+      (connection) =>
+        connection.predatesTables || this.connector.servers.isOutdated(connection.server),
+    );
     const running: ConnectionRequest[] = [];
     let checks = 0;
     let connects = this.#countRecentAttempts();

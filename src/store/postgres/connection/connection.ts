@@ -78,6 +78,8 @@ export class Connection {
   /** The statements as they are sent, by their texts. */
   readonly #statements = new Map<string, string>();
   #server: PrimaryServer | null = null;
+  /** Whether the tables were still to be created when the connection was opened. Its statements do not check them. */
+  #isForSetup = false;
   #checkedAt = 0;
   #closed = false;
   #onClose: PostgresConnectOptions["onClose"] | null = null;
@@ -127,6 +129,11 @@ export class Connection {
 
   get isOpen(): boolean {
     return !this.#closed;
+  }
+
+  /** Whether the tables were created after the connection was opened. It cannot check them, so it must be closed. */
+  get predatesTables(): boolean {
+    return this.#isForSetup && this.#reader.expectsTables;
   }
 
   /** The server when the connection was opened. */
@@ -203,6 +210,7 @@ export class Connection {
     await this.#client.connect();
     if (this.#closed) await this.#client.close({ timeout: 0 }); // closed while it connected
     this.#onClose = onClose;
+    const { expectsTables } = this.#reader;
     const { replica, read_only, mark, started, database, tables } = await this.#query(
       `SELECT pg_is_in_recovery()::text AS replica, current_setting('transaction_read_only') AS read_only,
         current_setting('${MARK}', true) AS mark, ${this.#reader.columns}`,
@@ -215,6 +223,7 @@ export class Connection {
     }
     if (!this.isPooled && mark !== this.tag) return false;
     const basic = { started: String(started), database: String(database), tables: tables ?? null };
+    this.#isForSetup = !expectsTables && basic.tables === null;
     this.#server = await this.#reader.read((text) => this.#query(text), basic);
     // Behind a pooler, a setting would reach other programs' statements, or pin the session.
     if (!this.isPooled) await this.#applySettings(Object.entries(SETTINGS));
@@ -253,7 +262,7 @@ export class Connection {
 
   /** Adds the tag, and replaces the timeline's functions, which the server may refuse, by a check of the server. */
   #adapt(statement: string): string {
-    const timeline = this.#reader.guardedTimeline(this.server);
+    const timeline = this.#reader.guardedTimeline(this.server, !this.#isForSetup);
     const guarded = statement
       .replaceAll(TIMELINE, () => timeline)
       .replaceAll(DURABLE, () => `(${timeline} IS NOT NULL AND ${DURABLE})`);

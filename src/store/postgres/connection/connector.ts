@@ -30,7 +30,7 @@ export class Connector {
 
   constructor(
     readonly address: PostgresAddress,
-    private readonly reader: ServerReader,
+    readonly reader: ServerReader,
     readonly runtime: Runtime,
     readonly logger: Logger,
     private readonly createClient: SqlClientFactory = (url, options) => new SQL(url, options),

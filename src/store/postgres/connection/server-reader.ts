@@ -44,6 +44,8 @@ export class ServerReader {
   readonly columns: string;
   /** The newest timeline that any node has written, as SQL. */
   readonly newestTimeline: string;
+  /** Set once the tables exist. Until then their creation, by any node, is no change of the server. */
+  expectsTables = false;
   readonly #tableOids: string;
   #last: PrimaryServer | null = null;
 
@@ -77,8 +79,9 @@ export class ServerReader {
    * The server's timeline as SQL that fails on another server or other tables. The cast raises the error; its
    * text is not constant, since the planner would evaluate it.
    */
-  guardedTimeline({ started, tables, timeline }: PrimaryServer): string {
-    const isSame = `${STARTED} = ${started} AND coalesce(${this.#tableOids}, '') = '${tables ?? ""}'`;
+  guardedTimeline({ started, tables, timeline }: PrimaryServer, checksTables: boolean): string {
+    const sameTables = `coalesce(${this.#tableOids}, '') = '${tables ?? ""}'`;
+    const isSame = `${STARTED} = ${started}${checksTables ? ` AND ${sameTables}` : ""}`;
     return `(SELECT CASE WHEN ${isSame} THEN '${timeline}'
       ELSE ('${CHANGED} ' || current_database())::int::text END)`;
   }

@@ -2,7 +2,8 @@ import { expect, test } from "bun:test";
 import { takeFence } from "../../../contract/world.ts";
 import { commitOf } from "../../../kit/append.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
-import { sharedPostgres } from "../../../kit/postgres/server.ts";
+import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
+import { startNode, untilOneCluster } from "../../node/postgres/kit.ts";
 import { openTables } from "./kit.ts";
 
 describeWithPostgres("the first start on PostgreSQL", () => {
@@ -15,4 +16,18 @@ describeWithPostgres("the first start on PostgreSQL", () => {
     await creator.identity();
     expect(await other.log.commit(commitOf([]), fence)).toMatchObject({ kind: "committed" });
   });
+
+  test.each([1, 5])(
+    "%i nodes that start at once cause no error in the server's log",
+    async (count) => {
+      await using server = await PostgresServer.start({ log_min_messages: "warning" });
+      const started = await Promise.all(Array.from({ length: count }, () => startNode(server.url)));
+      const nodes = started.map(({ node }) => node);
+      await untilOneCluster(...nodes);
+      await Promise.all(nodes.map((node) => node.put("k", "v")));
+      const log = await Bun.file(`${server.folder}/log`).text();
+      await Promise.all(nodes.map((node) => node.stop()));
+      expect(log.match(/(ERROR|WARNING):.*/g)).toBeNull();
+    },
+  );
 });

@@ -181,10 +181,31 @@ export function isTransient(error: unknown): boolean {
   return !REFUSED.test(codeOf(error));
 }
 
+/** Whether a connection attempt was refused by a server or a proxy, or for the node's own settings. */
+export function isConnectRefusal(error: unknown): boolean {
+  return sqlState(error) !== null || !isTransient(error);
+}
+
+/** Whether the server offers no TLS. */
+export function lacksTls(error: unknown): boolean {
+  return codeOf(error) === "ERR_POSTGRES_TLS_NOT_AVAILABLE";
+}
+
+/** The error of a call that did nothing and may succeed later, whatever its last failure was. */
+export function unavailableError(what: string, server: string, error: unknown): HedgerowError {
+  if (!(error instanceof HedgerowError)) return postgresError(what, server, error, "unavailable");
+  return new HedgerowError("unavailable", `${what}: ${error.message}`);
+}
+
 /** Converts PostgreSQL's errors of calls that did nothing. No other code does. */
-export function postgresError(what: string, server: string, error: unknown): HedgerowError {
+export function postgresError(
+  what: string,
+  server: string,
+  error: unknown,
+  code: ErrorCode = errorCodeOf(error),
+): HedgerowError {
   if (error instanceof HedgerowError) return error;
-  const converted = new HedgerowError(errorCodeOf(error), `${what}: ${server} ${problemOf(error)}`);
+  const converted = new HedgerowError(code, `${what}: ${server} ${problemOf(error)}`);
   originals.set(converted, error);
   return converted;
 }

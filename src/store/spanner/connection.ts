@@ -10,6 +10,8 @@ import {
 } from "../calls.ts";
 import type { SpannerClient } from "./client.ts";
 import {
+  Grpc,
+  grpcCode,
   isAborted,
   isSessionGone,
   isTransient,
@@ -63,6 +65,7 @@ export class Connection implements AsyncDisposable {
   readonly #cleanUps = new Set<Promise<void>>();
   /** Resolves when transactions with an unknown outcome can no longer be committed. */
   #settled: Promise<void> = Promise.resolve();
+  #hasSucceeded = false;
 
   constructor(private readonly options: ConnectionOptions) {
     const { client, database, runtime, another = null } = options;
@@ -157,15 +160,24 @@ export class Connection implements AsyncDisposable {
       // Another session or connection may succeed.
       const again = (error: unknown) =>
         (isSessionGone(error) || isTransient(error)) && reconnections++ < RECONNECTIONS;
-      return await this.#repeat(operation, again, () => this.#attempt(operation, work));
+      const result = await this.#repeat(operation, again, () => this.#attempt(operation, work));
+      this.#hasSucceeded = true;
+      return result;
     } catch (error) {
       const ended = error === operation.ended || HedgerowError.is(error, "timeout", "stopped");
-      if (!ended) throw spannerError(what, this.database, error);
+      if (!ended) throw this.#callError(what, error);
       if (shutdown.aborted) throw storeClosedError(what);
       if (options.signal?.aborted) throw canceledError(what, options.signal);
       const message = `${what}: ${noResponseMessage(this.database)}`;
       throw new HedgerowError("unavailable", message, { cause: error });
     }
+  }
+
+  /** Credentials that have worked once are no mistake: their refusal is then an outage, as during a rotation. */
+  #callError(what: string, cause: unknown): HedgerowError {
+    const error = spannerError(what, this.database, cause);
+    const isOutage = this.#hasSucceeded && grpcCode(cause) === Grpc.UNAUTHENTICATED;
+    return isOutage ? new HedgerowError("unavailable", error.message, { cause }) : error;
   }
 
   /** Repeats `run` until it succeeds, `again` returns false, or the time is over. Then throws the last error. */

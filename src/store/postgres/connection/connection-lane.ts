@@ -17,10 +17,10 @@ import {
   isLockTimeout,
   isReplica,
   isRolledBack,
-  isTransient,
   postgresError,
   provesNotDone,
   quoteError,
+  unavailableError,
 } from "../errors.ts";
 import type { LaneName } from "./lane-limits.ts";
 
@@ -189,6 +189,8 @@ export class ConnectionLane {
         if (isLost && kind === "write")
           throw unknownOutcomeError(what, this.name, { response: quoteError(error) });
         if (ended !== null) throw this.#endError(what, ended, failure ?? error);
+        // The node ends, and its clients must continue at another one.
+        if (!sent && pool.connector.isReplaced) throw unavailableError(what, this.name, error);
         // An error of Bun's client after sending, such as a value that it cannot encode, would recur.
         const isRetryable = sent
           ? isConnectionLost(error) ||
@@ -196,7 +198,7 @@ export class ConnectionLane {
             isRolledBack(error) ||
             isTimedOut(kind, error) ||
             (isReplica(error) && attempt < READ_ONLY_RETRIES)
-          : isTransient(error);
+          : pool.connector.isRetryable(error);
         if (!isRetryable) throw postgresError(what, this.name, error);
         if (isLost) losses++;
         failure = error;
@@ -219,12 +221,9 @@ export class ConnectionLane {
   #endError(what: string, ended: HedgerowError, failure: unknown): HedgerowError {
     if (ended.code === "stopped" && this.pool.closed.aborted) return storeClosedError(what);
     if (ended.code !== "timeout") return ended;
-    if (failure !== ended && !(failure instanceof HedgerowError)) {
-      return postgresError(what, this.name, failure);
-    }
-    const reason =
-      failure === ended ? `${this.name} did not answer in time` : (failure as Error).message;
-    return new HedgerowError("unavailable", `${what}: ${reason}`);
+    const cause = failure === ended ? this.pool.connectFailure : failure;
+    if (cause !== null) return unavailableError(what, this.name, cause);
+    return new HedgerowError("unavailable", `${what}: ${this.name} did not answer in time`);
   }
 }
 

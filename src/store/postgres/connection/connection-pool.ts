@@ -5,7 +5,13 @@ import type { Clock, Timer } from "../../../runtime/runtime.ts";
 import { type Activity, Backends } from "./backends.ts";
 import type { Connection } from "./connection.ts";
 import type { Connector } from "./connector.ts";
-import { isConnectionLost, isMissingTable, isReplica, postgresError } from "../errors.ts";
+import {
+  isConnectionLost,
+  isConnectRefusal,
+  isMissingTable,
+  isReplica,
+  postgresError,
+} from "../errors.ts";
 import { isLog, LaneLimits, type LaneName, type LaneRequest, LANES } from "./lane-limits.ts";
 
 /** Number of idle connections that stay open. */
@@ -76,6 +82,7 @@ export class ConnectionPool {
   /** Connection attempts in progress. */
   readonly #attempts = new Set<{ readonly startedAt: number }>();
   #refusedAt = Number.NEGATIVE_INFINITY;
+  #connectFailure: unknown = null;
   #isInspecting = false;
   #timer: Timer | null = null;
   readonly #closed = new AbortController();
@@ -95,6 +102,11 @@ export class ConnectionPool {
   /** Aborts when the set is closed. */
   get closed(): AbortSignal {
     return this.#closed.signal;
+  }
+
+  /** The error of the last connection attempt, while no connection works; otherwise null. */
+  get connectFailure(): unknown {
+    return this.#connectFailure;
   }
 
   /** Waits for a connection, which must be passed to `run`. Throws the operation's reason, and errors of connecting. */
@@ -119,6 +131,7 @@ export class ConnectionPool {
     const { connection } = checkout;
     try {
       const result = await work(connection);
+      this.#connectFailure = null;
       this.#finish(checkout);
       return result;
     } catch (error) {
@@ -234,6 +247,7 @@ export class ConnectionPool {
     this.#attempts.add(attempt);
     try {
       const connection = await this.connector.connect(this.closed);
+      this.#connectFailure = null;
       if (this.closed.aborted) connection.close();
       else this.#idle.push(connection);
     } catch (error) {
@@ -247,12 +261,16 @@ export class ConnectionPool {
   #onConnectFailed(error: unknown): void {
     this.#dropIdle(() => false);
     const works = this.#idle.length > 0 || this.#hasProgress();
+    const fields = { error: postgresError("connect", this.connector.name, error).message };
     if (works && !this.connector.isReplaced) {
       this.#refusedAt = this.#clock.now();
-      const fields = { error: postgresError("connect", this.connector.name, error).message };
       this.#warner.warn("refused", "no further connection: calls wait for the open ones", fields);
       return;
     }
+    this.#connectFailure = error;
+    // `OutageLogger` has only the first error of an outage, which is often the lost connection.
+    if (isConnectRefusal(error) && this.connector.isRetryable(error))
+      this.#warner.warn("connect", "cannot connect to the database: trying again", fields);
     for (const queue of this.#waiters.values()) {
       for (const waiter of queue) waiter.reject(error);
       queue.clear();

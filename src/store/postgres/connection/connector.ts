@@ -25,6 +25,7 @@ export class Connector {
   readonly #poolers = new Set<PostgresHost>();
   /** Hosts that have returned the mark. */
   readonly #directHosts = new Set<PostgresHost>();
+  #hasConnected = false;
   readonly #replaced = Promise.withResolvers<HedgerowError>();
   #replacedError: HedgerowError | null = null;
 
@@ -48,6 +49,14 @@ export class Connector {
   /** Whether `replaced` has resolved. No connection is opened any more. */
   get isReplaced(): boolean {
     return this.#replacedError !== null;
+  }
+
+  /**
+   * Whether to try again after an error of `connect`. Settings that have worked once are no mistake: a refused password
+   * or certificate is then an outage, as during a rotation.
+   */
+  isRetryable(error: unknown): boolean {
+    return !this.isReplaced && (this.#hasConnected || isTransient(error));
   }
 
   /**
@@ -157,6 +166,7 @@ export class Connector {
       connection.close();
       throw error;
     }
+    this.#hasConnected = true;
     this.servers.add(connection.server);
     this.#hosts = [host, ...this.address.hosts.filter((other) => other !== host)];
     return connection;

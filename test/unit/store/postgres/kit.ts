@@ -1,7 +1,15 @@
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
 import { atEnd } from "../../../kit/at-end.ts";
+import { PostgresProxy } from "../../../kit/postgres/proxy.ts";
 import type { FullStore } from "../../../contract/world.ts";
+
+/** Starts a proxy that is closed after the test. */
+export async function proxyBefore(server: { readonly host: string }): Promise<PostgresProxy> {
+  const proxy = await PostgresProxy.listen(server);
+  atEnd(() => proxy[Symbol.asyncDispose]());
+  return proxy;
+}
 
 /**
  * Opens the tables `NAME_locks` and `NAME_log` on the primary among the servers, relays or poolers. The store is closed

@@ -1,13 +1,12 @@
 import { expect, test } from "bun:test";
 import { entry, takeFence } from "../../../contract/world.ts";
 import { append } from "../../../kit/append.ts";
-import { atEnd } from "../../../kit/at-end.ts";
 import { expectCode } from "../../../kit/errors.ts";
-import { isWrite, PostgresProxy, type ProxyFailure } from "../../../kit/postgres/proxy.ts";
+import { isWrite, type PostgresProxy, type ProxyFailure } from "../../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
 import { startLeader, urlOf } from "../../node/postgres/kit.ts";
-import { openTables } from "./kit.ts";
+import { openTables, proxyBefore } from "./kit.ts";
 
 const text = "the handler exited";
 const INTERNAL = { state: "XX000", text };
@@ -27,12 +26,6 @@ const UNPROVEN: Readonly<Record<string, ProxyFailure["error"]>> = {
   "the server's unknown completion": { state: "40003", text, severity: "ERROR", routine },
   "an invalid message": Buffer.from("?\0\0\0\x04"),
 };
-
-async function startProxy(): Promise<PostgresProxy> {
-  const proxy = await PostgresProxy.listen(await sharedPostgres());
-  atEnd(() => proxy[Symbol.asyncDispose]());
-  return proxy;
-}
 
 function failOnce(
   proxy: PostgresProxy,
@@ -54,7 +47,7 @@ describeWithPostgres("an error in place of PostgreSQL's response", () => {
   test.each(Object.entries(UNPROVEN))(
     "%s after a commit leaves the outcome unknown",
     async (key, error) => {
-      const proxy = await startProxy();
+      const proxy = await proxyBefore(await sharedPostgres());
       const { log } = await openTables("replaced", proxy);
       failOnce(proxy, writeOf(key), { when: "after", error });
       await expectCode(append(log, [entry(key, "1", "v")]), "outcome_unknown");
@@ -63,7 +56,7 @@ describeWithPostgres("an error in place of PostgreSQL's response", () => {
   );
 
   test("writes of locks, semaphores, settings and sessions have an unknown outcome, which names the error", async () => {
-    const proxy = await startProxy();
+    const proxy = await proxyBefore(await sharedPostgres());
     const store = await openTables("replaced", proxy);
     const { name, token } = await takeFence(store, "target-held");
     const permits = { semaphore: "target", limit: 1, release: [], acquire: [] };
@@ -85,7 +78,7 @@ describeWithPostgres("an error in place of PostgreSQL's response", () => {
   test.each(["before", "after"] as const)(
     "a node's put that fails %s its commit succeeds, and is written once",
     async (when) => {
-      const proxy = await startProxy();
+      const proxy = await proxyBefore(await sharedPostgres());
       const tables = { lockTable: `${when}_locks`, logTable: `${when}_log` };
       const { node } = await startLeader(urlOf(proxy), tables);
       failOnce(proxy, writeOf("target"), { when, error: INTERNAL });
@@ -99,7 +92,7 @@ describeWithPostgres("an error in place of PostgreSQL's response", () => {
   );
 
   test("a read is sent again", async () => {
-    const proxy = await startProxy();
+    const proxy = await proxyBefore(await sharedPostgres());
     const { lock } = await openTables("replaced", proxy);
     failOnce(proxy, (sent) => sent.includes("absent"));
     expect(await lock.read("absent")).toBeNull();
@@ -107,7 +100,7 @@ describeWithPostgres("an error in place of PostgreSQL's response", () => {
   });
 
   test("a proxy's error at the read of the timeline does not pass for a server without timelines", async () => {
-    const proxy = await startProxy();
+    const proxy = await proxyBefore(await sharedPostgres());
     failOnce(proxy, (sent) => sent.includes("pg_walfile_name"));
     const { servers } = await openTables("replaced", proxy);
     expect(proxy.failsAt).toBeNull();

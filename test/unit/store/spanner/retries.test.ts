@@ -135,6 +135,15 @@ describe("a call that did nothing is retried", () => {
     expect(world.spanner.of("read").length).toBe(2);
   });
 
+  test("by its caller if credentials that have worked are refused: the error is unavailable", async () => {
+    const world = new FakeWorld();
+    world.spanner.next("read", { code: Grpc.UNAUTHENTICATED });
+    await expectCode(world.transact(), "store_failed");
+    await world.transact();
+    world.spanner.next("read", { code: Grpc.UNAUTHENTICATED });
+    expect((await expectCode(world.transact(), "unavailable")).message).toContain("credentials");
+  });
+
   test("unless it was rejected, or a read got no response", async () => {
     const answers = [
       [Grpc.PERMISSION_DENIED, "store_failed"],

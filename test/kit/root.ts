@@ -1,5 +1,11 @@
 import { describe } from "bun:test";
 
+/** Runs a command with the first argument as /etc/hosts. */
+export const WITH_HOSTS = [
+  ...["unshare", "--mount", "--propagation", "private"],
+  ...["sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"'],
+];
+
 /** Reason why tests that need root and these programs are skipped; null if they can run. */
 export function missingTools(...programs: string[]): string | null {
   if (process.getuid?.() !== 0) return "it needs root";

@@ -1,5 +1,7 @@
 // Makes a server behave as managed services and their operators do. Imports nothing of src.
 import { $ } from "bun";
+import { chmodSync } from "node:fs";
+import { join } from "node:path";
 import { findPostgres, type PostgresServer } from "./server.ts";
 
 /** The functions that tell the timeline. */
@@ -42,6 +44,22 @@ export async function restoreDump(from: PostgresServer, to: PostgresServer): Pro
   const programs = findPostgres();
   const dump = await $`${programs}/pg_dump --clean --if-exists ${from.url}`.quiet();
   await $`${programs}/psql --no-psqlrc --set=ON_ERROR_STOP=1 ${to.url} < ${dump.stdout}`.quiet();
+}
+
+/** Turns TLS on, with a self-signed certificate for a name. Returns the certificate's path. */
+export async function enableTls(server: PostgresServer, name: string): Promise<string> {
+  const [key, cert] = [
+    join(server.folder, "data/server.key"),
+    join(server.folder, "data/server.crt"),
+  ];
+  const kind = "-x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes".split(" ");
+  const names = ["-subj", `/CN=${name}/O=${server.port}`, "-addext", `subjectAltName=DNS:${name}`];
+  await $`openssl req ${kind} ${names} -keyout ${key} -out ${cert}`.quiet();
+  chmodSync(key, 0o600);
+  server.own("data/server.key");
+  await server.sql("ALTER SYSTEM SET ssl = on");
+  await server.sql("SELECT pg_reload_conf()");
+  return cert;
 }
 
 /** Number of a user's backends. */

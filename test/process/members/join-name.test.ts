@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { LONG } from "../../kit/long.ts";
-import { describeUnless, missingTools } from "../../kit/root.ts";
+import { describeUnless, missingTools, WITH_HOSTS } from "../../kit/root.ts";
 import { Cluster, type Place } from "../processes.ts";
 import { freePorts } from "../../kit/ports.ts";
 import { conclusively, expectWithin, MAX_RUNS } from "../../kit/real-time.ts";
@@ -12,11 +12,6 @@ import { whole } from "./lists.ts";
 
 const ROUNDS = LONG ? 5 : 1;
 const WITHIN_MS = 5_000;
-/** Runs a command with the first argument as /etc/hosts. */
-const WITH_HOSTS = [
-  ...["unshare", "--mount", "--propagation", "private"],
-  ...["sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"'],
-];
 
 /** Places whose nodes resolve the name `peers` to all of them, each to its own address first. */
 async function namedPlaces(count: number, folder: string): Promise<Place[]> {

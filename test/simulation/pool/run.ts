@@ -47,7 +47,7 @@ export function runPool(seed: number, scenario: PoolScenario): string[] {
   const prng = new Prng(seed);
   const server = new SimulatedServer(scheduler, prng.fork(), kind);
   const connector = new Connector(
-    parseAddress("postgres://hedgerow@simulated/hedgerow?sslmode=disable&connect_timeout=5"),
+    parseAddress("postgres://hedgerow@127.0.0.1/hedgerow?sslmode=disable&connect_timeout=5"),
     new ServerReader({ lockTable: "locktable", logTable: "logtable" }, null),
     { clock: new Machine(scheduler), random: prng.fork() },
     silentLogger,

@@ -257,15 +257,19 @@ function isHostOrNone(text: string): boolean {
   return text.startsWith("/") || isIP(text) !== 0 || /^[\p{L}\p{N}_.-]*$/u.test(text);
 }
 
+/** Whether a mode refuses a server without TLS. With a name for TLS, Bun does so in every mode. */
+export function requiresTls(sslmode = ""): boolean {
+  return /^(require|verify)/.test(sslmode);
+}
+
 function parseHosts(parameters: UrlParameters, sslmode: string): PostgresHost[] {
   const [names, addresses, ports] = hostLists(parameters);
   const count = addresses.length || names.length || 1;
-  // With a name for TLS, Bun requires TLS.
-  const requiresTls = /^(require|verify)/.test(sslmode);
   return Array.from({ length: count }, (_, i): PostgresHost[] => {
     const [name, address] = [names[i], addresses[i]];
     const port = Number((ports[i] ?? ports[0]) || DEFAULT_PORT);
-    if (address) return [{ host: address, port, ...(name && requiresTls && { tlsName: name }) }];
+    if (address)
+      return [{ host: address, port, ...(name && requiresTls(sslmode) && { tlsName: name }) }];
     if (name) return [{ host: name, port }];
     const hasSocket = existsSync(`${DEFAULT_SOCKET_DIRECTORY}/.s.PGSQL.${port}`);
     return [...(hasSocket ? [DEFAULT_SOCKET_DIRECTORY] : []), "localhost"].map((host) => ({

@@ -2,8 +2,8 @@ import type { SQL } from "bun";
 import { HedgerowError } from "../../../errors.ts";
 import type { Operation } from "../../../runtime/operation.ts";
 import type { Clock, Runtime } from "../../../runtime/runtime.ts";
-import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
-import { isConnectionLost } from "../errors.ts";
+import { addressName, type PostgresAddress, type PostgresHost, requiresTls } from "./address.ts";
+import { isConnectionLost, lacksTls } from "../errors.ts";
 import {
   isServerChanged,
   type PrimaryServer,
@@ -51,6 +51,8 @@ export interface PostgresConnectOptions {
   readonly createClient: SqlClientFactory;
   readonly address: PostgresAddress;
   readonly host: PostgresHost;
+  /** The address of the host's name; null: Bun resolves the name. */
+  readonly ip: string | null;
   readonly password: string;
   readonly runtime: Runtime;
   readonly reader: ServerReader;
@@ -68,6 +70,8 @@ export class Connection {
   readonly tag: string;
   readonly host: PostgresHost;
   readonly isPooled: boolean;
+  /** Whether the session refused writes when it was opened. */
+  isReadOnly = false;
   /** End of the last statement, by the node's clock. */
   usedAt = 0;
   /** Milliseconds within which a quick statement has its response. */
@@ -84,15 +88,19 @@ export class Connection {
   #closed = false;
   #onClose: PostgresConnectOptions["onClose"] | null = null;
 
-  private constructor({
-    createClient,
-    address,
-    host,
-    password,
-    runtime,
-    reader,
-    isPooled,
-  }: PostgresConnectOptions) {
+  private constructor(
+    {
+      createClient,
+      address,
+      host,
+      ip,
+      password,
+      runtime,
+      reader,
+      isPooled,
+    }: PostgresConnectOptions,
+    tlsName: string | undefined,
+  ) {
     this.tag = `hedgerow:${runtime.random.id()}`;
     this.host = host;
     this.isPooled = isPooled;
@@ -101,9 +109,9 @@ export class Connection {
     const query = new URLSearchParams({ ...address.tls });
     // An explicit URL, since Bun would otherwise use DATABASE_URL.
     this.#client = createClient(`postgres://localhost?${query}`, {
-      hostname: host.host,
+      hostname: ip ?? host.host,
       port: host.port,
-      ...(host.tlsName !== undefined && { tls: { serverName: host.tlsName } }),
+      ...(tlsName !== undefined && { tls: { serverName: tlsName } }),
       username: address.user,
       password,
       database: address.database,
@@ -117,7 +125,22 @@ export class Connection {
 
   /** Connects to a host, which must be the primary. Returns null if a pooler has dropped the mark. */
   static async open(options: PostgresConnectOptions): Promise<Connection | null> {
-    const connection = new Connection(options);
+    const { host, ip, address } = options;
+    const { sslmode } = address.tls;
+    if (ip === null || sslmode === "disable") return Connection.#open(options, host.tlsName);
+    try {
+      return await Connection.#open(options, host.host); // certificates and proxies need the name
+    } catch (error) {
+      if (requiresTls(sslmode) || !lacksTls(error)) throw error;
+      return Connection.#open(options, undefined);
+    }
+  }
+
+  static async #open(
+    options: PostgresConnectOptions,
+    tlsName: string | undefined,
+  ): Promise<Connection | null> {
+    const connection = new Connection(options, tlsName);
     let isStarted = false;
     try {
       isStarted = await options.operation.race(connection.#start(options));
@@ -215,8 +238,9 @@ export class Connection {
       `SELECT pg_is_in_recovery()::text AS replica, current_setting('transaction_read_only') AS read_only,
         current_setting('${MARK}', true) AS mark, ${this.#reader.columns}`,
     );
+    this.isReadOnly = read_only === "on";
     // A single host that is read-only still serves reads.
-    if (replica === "true" || (read_only === "on" && address.hosts.length > 1)) {
+    if (replica === "true" || (this.isReadOnly && address.hosts.length > 1)) {
       const name = addressName({ hosts: [host], database: address.database });
       const problem = replica === "true" ? "is a replica" : "has default_transaction_read_only on";
       throw new HedgerowError("unavailable", `${name} ${problem}: add the primary to the URL`);

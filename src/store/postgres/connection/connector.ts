@@ -6,6 +6,7 @@ import type { Runtime, Timer } from "../../../runtime/runtime.ts";
 import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
 import { Connection, type PostgresConnectOptions, type SqlClientFactory } from "./connection.ts";
 import { isRefusedParameter, isTransient, isRefusedAnyway } from "../errors.ts";
+import { HostResolver } from "./host-resolver.ts";
 import { OrphanedBackends } from "./orphaned-backends.ts";
 import type { PrimaryServer, ServerReader } from "./server-reader.ts";
 import { UsedServers } from "./used-servers.ts";
@@ -25,6 +26,7 @@ export class Connector {
   readonly #poolers = new Set<PostgresHost>();
   /** Hosts that have returned the mark. */
   readonly #directHosts = new Set<PostgresHost>();
+  readonly #resolver: HostResolver;
   #hasConnected = false;
   readonly #replaced = Promise.withResolvers<HedgerowError>();
   #replacedError: HedgerowError | null = null;
@@ -38,6 +40,7 @@ export class Connector {
   ) {
     this.name = addressName(address);
     this.#hosts = address.hosts;
+    this.#resolver = new HostResolver(runtime.clock);
     this.orphans = new OrphanedBackends(runtime.clock);
   }
 
@@ -110,11 +113,13 @@ export class Connector {
     using operation = new Operation(runtime.clock, "connect", {}, address.connectTimeoutMs, closed);
     try {
       const password = await operation.race(askPassword(address));
+      const ip = await operation.race(this.#resolver.resolve(host, operation.signal));
       const onClose = this.orphans.onClose.bind(this.orphans);
       const options = {
         createClient,
         address,
         host,
+        ip,
         password,
         runtime,
         reader,
@@ -123,6 +128,7 @@ export class Connector {
       };
       return this.#accept(host, await this.#openDirectOrPooled(options));
     } catch (error) {
+      this.#resolver.onFailure(host);
       if (error !== operation.ended) throw error;
       this.orphans.onAttemptLost();
       const problem = `${this.#nameOf(host)} cannot be reached within ${operation.timeoutMs} ms`;
@@ -166,6 +172,7 @@ export class Connector {
       connection.close();
       throw error;
     }
+    if (connection.isReadOnly) this.#resolver.onFailure(host);
     this.#hasConnected = true;
     this.servers.add(connection.server);
     this.#hosts = [host, ...this.address.hosts.filter((other) => other !== host)];

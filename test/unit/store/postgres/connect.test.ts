@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { chmodSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openStore } from "../../../../src/store/open.ts";
@@ -7,6 +7,7 @@ import { commitOf } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
+import { enableTls } from "../../../kit/postgres/services.ts";
 import { expectWithin, realTimeTests, Stopwatch } from "../../../kit/real-time.ts";
 import { until } from "../../../kit/wait.ts";
 import { atEnd } from "../../../kit/at-end.ts";
@@ -89,18 +90,7 @@ describeWithPostgres("connecting to PostgreSQL", () => {
 
   test("TLS works, and the server's certificate is checked if sslmode requires it", async () => {
     await using server = await PostgresServer.start();
-    const data = join(server.folder, "data");
-    const [key, cert] = [join(data, "server.key"), join(data, "server.crt")];
-    const made = Bun.spawnSync([
-      ..."openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes".split(" "),
-      ...["-keyout", key, "-out", cert, "-subj", "/CN=localhost"],
-      ...["-addext", "subjectAltName=DNS:localhost"],
-    ]);
-    expect(made.exitCode).toBe(0);
-    chmodSync(key, 0o600);
-    server.own("data/server.key");
-    await server.sql("ALTER SYSTEM SET ssl = on");
-    await server.sql("SELECT pg_reload_conf()");
+    const cert = await enableTls(server, "localhost");
     const url = `postgres://postgres@localhost:${server.port}/postgres`;
     await until("the server has TLS", () =>
       works(`${url}?sslmode=require`).then(

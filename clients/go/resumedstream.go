@@ -116,6 +116,9 @@ func (r *resumedStream[Response]) endAttempt(ctx context.Context, reason error) 
 		r.onOutage(failure)
 	}
 	c.failOver(r.endpoint, failure)
+	if failure.Code == ErrUnavailable {
+		r.endpoint.reconnect() // another pod behind the address may reach the database
+	}
 	// A stream may respond at once and break right after, so there is always a pause.
 	if !sleep(ctx, min(max(initialBackoff, c.retryDelay(failures, failure)), c.timeout)) {
 		return contextError(ctx, r.what, failure)

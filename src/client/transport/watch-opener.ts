@@ -79,6 +79,7 @@ export class WatchOpener {
       } catch (thrown) {
         const error = operation.ended ?? failureOf(thrown);
         operation.cancel(error);
+        this.#reconnectAfter(url, error);
         throw rules.attemptError?.(error) ?? error;
       } finally {
         timer?.cancel();
@@ -100,7 +101,13 @@ export class WatchOpener {
   ): HedgerowError {
     const error = operation.ended ?? failureOf(thrown);
     if (mayRepeat(error, "read")) this.options.addresses.leave(url, error);
+    this.#reconnectAfter(url, error);
     return error;
+  }
+
+  /** Another pod behind the address may reach the database. */
+  #reconnectAfter(url: string, { code }: HedgerowError): void {
+    if (code === "unavailable") this.options.addresses.reconnect(url);
   }
 }
 

@@ -70,6 +70,8 @@ def fail_streams(calls: Calls, connection: Connection, error: HedgerowError) -> 
     """Returns the end of the streams that have this error. It moves the address once for all of them."""
     if is_transient(error):
         calls.fail_over(connection)
+    if error.code == "unavailable":
+        connection.reconnect()  # another pod behind the address may reach the database
     return StreamEnd(error)
 
 

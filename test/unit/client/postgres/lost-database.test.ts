@@ -8,6 +8,7 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { until } from "../../../kit/wait.ts";
+import { TcpBalancer } from "../../../process/tcp-balancer.ts";
 
 /** A list that gets the watch's values, and then its error. */
 function collect(watch: AsyncIterable<LogEntry>): string[] {
@@ -28,12 +29,15 @@ describeWithPostgres("a node that loses its database", () => {
     await using writer = connect({ addresses: cluster.urls, logger, timeoutMs: 60_000 });
     await using withFeed = connect({ addresses, logger });
     await using withStreams = connect({ addresses, logger, shareRequests: false });
+    await using service = await TcpBalancer.start(addresses.map((url) => new URL(url).host));
+    await using withOneAddress = connect({ addresses: service.url, logger });
     await using subscriber = connect({ addresses, logger });
     await using messages = await subscriber.subscribe("t");
     const { version } = await writer.put("k", "1");
-    const clients = [withFeed, withStreams, subscriber];
+    const clients = [withFeed, withStreams, withOneAddress, subscriber];
     const moving = clients.map((client) => collect(client.watch("k", { fromId: "" })));
     await until("each watch runs", () => moving.every(({ length }) => length === 1));
+    expect(cutOff.core.log.stats.watching).toBe(clients.length);
 
     await path.refuse();
     const waiting = collect(cutOff.watch("k", { fromId: version }));

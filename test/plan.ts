@@ -105,7 +105,7 @@ const FAIL_OVER_TIMES = inFolder(
 /** Slow files whose subjects also have faster tests in the gate. */
 const SLOW_SIBLINGS = [
   ...inFolder("process", "semaphore", "dev-terminal", "released-holds", "releases/shared-requests"),
-  "test/interop/test-nodes.test.ts",
+  ...inFolder("interop", "test-nodes", "refused-connections"),
   "test/repo/package/attach.test.ts",
   "test/unit/cli/slow/doctor-cluster.test.ts",
 ];
@@ -215,7 +215,13 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   clients: {
-    files: inFolder("interop", "client-{trial,controls,races}", "update-trial", "test-nodes"),
+    files: inFolder(
+      "interop",
+      "client-{trial,controls,races}",
+      "update-trial",
+      "test-nodes",
+      "refused-connections",
+    ),
     lanes: 2,
     needs: CLIENT_NEEDS,
     isLong: true,

@@ -14,8 +14,8 @@ import { Trial } from "./trial.ts";
 const ROUNDS = LONG ? 5 : 1;
 /** Failed writes of each phase, and refused connections of each round. */
 const FAILURES = 30;
-/** Share of statements that fail. */
-const SHARE = 0.15;
+/** Shares of statements that fail. */
+const SHARES = { writes: 0.2, others: 0.01 };
 const ERRORS: readonly ProxyError[] = [
   { state: "XX000", text: "the handler exited" },
   { state: "XX000", text: "the backend is gone", severity: "ERROR" },
@@ -39,7 +39,7 @@ describeWithPostgres("PostgreSQL behind a failing proxy", () => {
         for (const when of ["before", "after"] as const) {
           let writes = 0;
           proxy.failsAt = (sent) => {
-            if (!chance(SHARE)) return null;
+            if (!chance(isWrite(sent) ? SHARES.writes : SHARES.others)) return null;
             if (isWrite(sent)) writes++;
             return { when, error: pick(ERRORS) };
           };

@@ -62,6 +62,22 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "minRetryTime",
     },
     {
+      what: "maximum hedges of one attempt",
+      count: 3,
+      why: "A new connection may reach the vanished pod again, but each hedge loads a slow node.",
+      typescript: "hedged-attempt.ts MAX_HEDGES",
+      python: "_hedged_attempts.py _MAX_HEDGES",
+      go: "maxHedges",
+    },
+    {
+      what: "minimum time between two reconnects",
+      ms: 1_000,
+      why: "Many calls may time out at a node that is only slow.",
+      typescript: "node-http.ts MIN_RECONNECT_MS",
+      python: "_connection.py _MIN_RECONNECT_INTERVAL",
+      go: "minReconnectInterval",
+    },
+    {
       what: "time for which a write may take effect",
       ms: 45_000,
       why: "The leader erases no id sooner than a minute after its write.",
@@ -210,6 +226,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       typescript: "grant-wait.ts LONGEST_WAIT_MS",
       python: "_claims.py _MAX_WAIT",
       go: "maxWait",
+    },
+    {
+      what: "last part of a wait, which gets a request of its own",
+      ms: 7_000,
+      why: "The request before times out 5 s after its wait, which leaves 2 s for a new connection.",
+      typescript: "grant-wait.ts LAST_WAIT_MS",
+      python: "_claims.py _LAST_WAIT",
+      go: "lastWait",
     },
     {
       what: "time after a wait within which the node must respond",

@@ -45,8 +45,8 @@ spec:
       automountServiceAccountToken: false
       # Kubernetes would set variables for Services that begin with HEDGEROW_.
       enableServiceLinks: false
-      # preStop takes 5 s. A stop takes less than 1 s, or less than 20 s if the database does not respond.
-      terminationGracePeriodSeconds: 30
+      # Clients get up to 11 s to leave. The stop then takes less than 1 s, or less than 20 s without the database.
+      terminationGracePeriodSeconds: 40
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

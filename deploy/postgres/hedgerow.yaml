@@ -42,8 +42,8 @@ spec:
       automountServiceAccountToken: false
       # Kubernetes would set variables for Services that begin with HEDGEROW_.
       enableServiceLinks: false
-      # preStop takes 5 s. A stop takes less than 1 s, or less than 20 s if the database does not respond.
-      terminationGracePeriodSeconds: 30
+      # Clients get up to 11 s to leave. The stop then takes less than 1 s, or less than 20 s without the database.
+      terminationGracePeriodSeconds: 40
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -110,6 +110,9 @@ spec:
             # The names of the Service. The listener rejects requests for other host names.
             - name: HEDGEROW_HTTP_HOSTS
               value: "hedgerow,hedgerow.$(POD_NAMESPACE),hedgerow.$(POD_NAMESPACE).svc,hedgerow.$(POD_NAMESPACE).svc.cluster.local"
+            # A stopping node serves until its clients have closed their idle connections, which takes them 5 s.
+            - name: HEDGEROW_SHUTDOWN_DELAY
+              value: 6s
             # Clients need one of these tokens. Probes need no token.
             - name: HEDGEROW_CLIENT_TOKEN_FILE
               value: /etc/hedgerow/clients/tokens

@@ -53,7 +53,7 @@ spec:
             preStop:
               # The service must stop after the node, which waits up to 5 s for requests in progress: docs/guide/routing.md.
               sleep:
-                seconds: 18
+                seconds: 24
           # Set the needs of your service, and its limits.
           resources:
             requests:

@@ -1,4 +1,5 @@
 import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
+import { DEFAULT_SHUTDOWN_DELAY_MS } from "../http/limits.ts";
 import { inSection, type SectionSettings } from "../node/options/setting.ts";
 import { SETTINGS } from "../node/options/settings.ts";
 import { LOG_FORMATS, LOG_LEVELS } from "../observe/format.ts";
@@ -27,6 +28,11 @@ export const SERVE_FLAGS = {
     grpcAddr: {
       ...values.optionalListenAddress,
       help: "client API over gRPC, usually :8081, on all interfaces as with --http-addr; empty: none",
+    },
+    shutdownDelay: {
+      ...values.duration(0),
+      fallback: `${DEFAULT_SHUTDOWN_DELAY_MS}ms`,
+      help: "how long a stopping node still serves, and asks clients to close their connections; 6s behind a Service",
     },
     corsOrigin: {
       ...values.originList,

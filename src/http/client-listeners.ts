@@ -26,6 +26,8 @@ export interface ListenersConfig extends ClientLimits {
   readonly clientTokens: string | null;
   readonly clientTlsCert: string | null;
   readonly clientTlsKey: string | null;
+  /** Milliseconds; undefined: the default. */
+  readonly shutdownDelay: number | undefined;
   readonly peerAddr: string;
   readonly store: string;
   readonly lockTable: string;
@@ -130,7 +132,7 @@ export class ClientListeners implements AsyncDisposable {
 
   /** See `HttpListener.askClientsToClose`. Idempotent. */
   askClientsToClose(): Promise<void> {
-    this.#askingToClose ??= this.opened.http.askClientsToClose();
+    this.#askingToClose ??= this.opened.http.askClientsToClose(this.config.shutdownDelay);
     return this.#askingToClose;
   }
 

@@ -34,6 +34,7 @@ export function openLibraryListener(
     httpHosts: http.hosts,
     corsOrigin: http.corsOrigins,
     trustedProxies,
+    shutdownDelay: http.shutdownDelayMs,
     clientTokenFile: http.tokenFile,
     clientTokens: http.tokens,
     clientTlsCert: http.tls?.cert ?? null,

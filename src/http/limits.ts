@@ -15,3 +15,6 @@ export function apiBytesFor(maxMessageBytes: number): number {
 export function textBytesFor(maxMessageBytes: number): number {
   return Math.max(maxMessageBytes, MAX_KEY_BYTES + 1 + MAX_VALUE_BYTES);
 }
+
+/** Milliseconds for which a stopping node still serves. A busy client needs no more to leave its connections. */
+export const DEFAULT_SHUTDOWN_DELAY_MS = 200;

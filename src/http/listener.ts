@@ -5,6 +5,7 @@ import { pathOfUrl } from "../rpc/base-route.ts";
 import { RenewableServer } from "../rpc/renewable-server.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { DEFAULT_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { FLAG_NAMES } from "./setting-names.ts";
 import { line } from "./text-response.ts";
 
@@ -31,11 +32,6 @@ export interface ListenerOptions {
 
 /** Milliseconds for requests in progress at stop. */
 const STOP_GRACE_MS = 3_000;
-/**
- * Milliseconds in which responses ask clients to close their connections, before the listener closes idle ones. A
- * request on a connection that is closed at the same time fails, and its client cannot know whether it was executed.
- */
-const CLOSE_NOTICE_MS = 200;
 /**
  * Steps of the notice. A stalled process sends no responses, so a stall must use up only one step. More steps would
  * delay the stop of a program that blocks each turn of its event loop.
@@ -70,7 +66,7 @@ export class HttpListener {
         fetch: (request, server) => {
           const reply =
             this.#startup.served?.fetch(request, server) ?? this.#fetchEarly(request, server);
-          return this.#isLeaving ? lastOnConnection(reply) : reply;
+          return reply instanceof Response ? this.#withNotice(reply) : reply.then(this.#withNotice);
         },
       });
     } catch (error) {
@@ -105,11 +101,14 @@ export class HttpListener {
     this.#server.resume();
   }
 
-  /** Serves for minimum 200 ms, and asks clients to close their connections. The node must still accept all calls. */
-  async askClientsToClose(): Promise<void> {
+  /**
+   * Serves for at least `delayMs`, and asks clients to close their connections. The node must still accept all calls. A request
+   * on a connection that `drain` closes at the same time fails, and over HTTP/1.1 its client cannot know whether it was executed.
+   */
+  async askClientsToClose(delayMs: number = DEFAULT_SHUTDOWN_DELAY_MS): Promise<void> {
     this.#isLeaving = true;
     for (let step = 0; step < CLOSE_NOTICE_STEPS; step++)
-      await sleep(this.#clock, CLOSE_NOTICE_MS / CLOSE_NOTICE_STEPS);
+      await sleep(this.#clock, delayMs / CLOSE_NOTICE_STEPS);
   }
 
   /** Accepts no more connections, ends streams, and waits for requests in progress, up to the limit. */
@@ -127,6 +126,12 @@ export class HttpListener {
     await this.#server.stop(this.#clock, STOP_GRACE_MS);
   }
 
+  /** Asks the client of a stopping node to close the connection. HTTP/2 ignores this header, since a frame announces the end. */
+  readonly #withNotice = (response: Response): Response => {
+    if (this.#isLeaving) response.headers.set("connection", "close");
+    return response;
+  };
+
   async #fetchEarly(request: Request, server: Server): Promise<Response> {
     const path = pathOfUrl(request.url);
     if (path === "/livez") return line(200, "ok");
@@ -137,13 +142,6 @@ export class HttpListener {
     const { refuse } = await import("./error-responses.ts"); // a large module that is rarely needed before the start
     return refuse(request, served);
   }
-}
-
-/** Asks the client to close the connection. HTTP/2 ignores this header, since a frame announces the end. */
-async function lastOnConnection(reply: Response | Promise<Response>): Promise<Response> {
-  const response = await reply;
-  response.headers.set("connection", "close");
-  return response;
 }
 
 /** Milliseconds that a call waits for a starting node. */

@@ -381,7 +381,7 @@ var OPTIONS_OF = {
   observe: ["participantsOnly", "initial"],
   observeOwned: ["initial"]
 };
-var WATCH = ["fromId", "signal"];
+var WATCH = ["fromId", "initial", "signal"];
 var PREFIX_WATCH = ["prefix", "cursor", "signal"];
 function checkArguments(method, given, options, known = []) {
   for (const name in given)
@@ -428,8 +428,12 @@ function checkRemoval(method, target, options) {
 function checkWatch(target, options) {
   if (typeof target !== "object" || target === null) {
     checkArguments("watch", { key: target }, options, WATCH);
+    if (options?.initial && options.fromId !== undefined)
+      throw usageError("watch: initial and fromId exclude each other: remove one");
     return;
   }
+  if ("initial" in target)
+    throw usageError("watch: a prefix without a cursor always begins with its keys: remove initial");
   checkArguments("watch", { prefix: target.prefix }, target, PREFIX_WATCH);
   if (options !== undefined)
     throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
@@ -1478,27 +1482,141 @@ class CallGate {
   }
 }
 
+// src/runtime/abort.ts
+var followers = new WeakMap;
+function onAbort(signal, run) {
+  let runs = followers.get(signal);
+  if (runs === undefined) {
+    const shared = new Set;
+    runs = shared;
+    followers.set(signal, shared);
+    const abort = () => {
+      for (const each of shared) {
+        shared.delete(each);
+        each();
+      }
+    };
+    signal.addEventListener("abort", abort, { once: true });
+  }
+  runs.add(run);
+  return () => void runs.delete(run);
+}
+var checks = new WeakMap;
+function checkedProperty(name) {
+  return {
+    configurable: true,
+    get() {
+      checks.get(this)?.();
+      return Reflect.get(Object.getPrototypeOf(this), name, this);
+    }
+  };
+}
+var CHECKED_PROPERTIES = {
+  aborted: checkedProperty("aborted"),
+  reason: checkedProperty("reason"),
+  throwIfAborted: {
+    configurable: true,
+    writable: true,
+    value() {
+      if (this.aborted)
+        throw this.reason;
+    }
+  }
+};
+function checkOnRead(signal, check) {
+  if (!checks.has(signal))
+    Object.defineProperties(signal, CHECKED_PROPERTIES);
+  checks.set(signal, check);
+  return signal;
+}
+function anySignal(caller, end) {
+  const joint = new AbortController;
+  const unfollows = [];
+  const leave = () => {
+    for (const unfollow of unfollows)
+      unfollow();
+  };
+  for (const signal of [caller, end]) {
+    const abort = () => {
+      leave();
+      joint.abort(signal.reason);
+    };
+    if (signal.aborted)
+      joint.abort(signal.reason);
+    else
+      unfollows.push(onAbort(signal, abort));
+  }
+  if (joint.signal.aborted)
+    leave();
+  if (checks.has(caller) || checks.has(end))
+    checkOnRead(joint.signal, () => caller.aborted || end.aborted);
+  return { signal: joint.signal, leave };
+}
+
+// src/runtime/iteration.ts
+var LEFT = new HedgerowError("canceled", "the caller has left the loop");
+function onLeave(items, leave) {
+  const { return: end, throw: fail } = items;
+  items.return = (value) => {
+    leave();
+    return end.call(items, value);
+  };
+  items.throw = (error) => {
+    leave();
+    return fail.call(items, error);
+  };
+  return items;
+}
+function withLeaveSignal(create) {
+  const left = new AbortController;
+  return onLeave(create(left.signal), () => left.abort(LEFT));
+}
+function joinSignals(caller, left) {
+  return caller ? anySignal(caller, left) : { signal: left, leave() {} };
+}
+async function* untilLeft(left, caller, open) {
+  const { signal, leave } = joinSignals(caller, left);
+  try {
+    for await (const item of open(signal)) {
+      if (left.aborted)
+        return;
+      yield item;
+    }
+  } catch (error) {
+    if (!left.aborted)
+      throw error;
+  } finally {
+    leave();
+  }
+}
+
 // src/portable/key-scans.ts
 var ALL_VERSIONS = -1;
 function scan(cluster, prefix, options) {
   checkArguments("scan", { prefix }, options, OPTIONS_OF.call);
-  return itemsOfPages((pageToken) => cluster.list({ ...options, prefix, pageToken }), (page) => page.entries);
+  return itemsOfPages(options?.signal, (pageToken, signal) => cluster.list({ ...options, prefix, pageToken, signal }), (page) => page.entries);
 }
 function scanKeys(cluster, prefix, options) {
   checkArguments("scanKeys", { prefix }, options, OPTIONS_OF.call);
-  return itemsOfPages((pageToken) => cluster.keys({ ...options, prefix, pageToken }), (page) => page.keys.map(({ key }) => key));
+  return itemsOfPages(options?.signal, (pageToken, signal) => cluster.keys({ ...options, prefix, pageToken, signal }), (page) => page.keys.map(({ key }) => key));
 }
 function scanHistory(cluster, key, options) {
   checkArguments("history", { key }, options, OPTIONS_OF.call);
-  return itemsOfPages((pageToken) => cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken }), (page) => page.entries);
+  return itemsOfPages(options?.signal, (pageToken, signal) => cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken, signal }), (page) => page.entries);
 }
-async function* itemsOfPages(readPage, itemsOf) {
-  let pageToken;
-  do {
-    const page = await readPage(pageToken);
-    yield* itemsOf(page);
-    pageToken = page.nextPageToken ?? undefined;
-  } while (pageToken !== undefined);
+function itemsOfPages(caller, readPage, itemsOf) {
+  async function* pages(signal) {
+    let pageToken;
+    do {
+      const page = await readPage(pageToken, signal);
+      yield page;
+      pageToken = page.nextPageToken ?? undefined;
+    } while (pageToken !== undefined);
+  }
+  return withLeaveSignal(async function* (left) {
+    for await (const page of untilLeft(left, caller, pages))
+      yield* itemsOf(page);
+  });
 }
 
 // src/concurrency/waiting-list.ts
@@ -1580,77 +1698,6 @@ class KeyedMutex {
     if (this.#held.get(name)?.admitFirst() === false)
       this.#held.delete(name);
   }
-}
-
-// src/runtime/abort.ts
-var followers = new WeakMap;
-function onAbort(signal, run) {
-  let runs = followers.get(signal);
-  if (runs === undefined) {
-    const shared = new Set;
-    runs = shared;
-    followers.set(signal, shared);
-    const abort = () => {
-      for (const each of shared) {
-        shared.delete(each);
-        each();
-      }
-    };
-    signal.addEventListener("abort", abort, { once: true });
-  }
-  runs.add(run);
-  return () => void runs.delete(run);
-}
-var checks = new WeakMap;
-function checkedProperty(name) {
-  return {
-    configurable: true,
-    get() {
-      checks.get(this)?.();
-      return Reflect.get(Object.getPrototypeOf(this), name, this);
-    }
-  };
-}
-var CHECKED_PROPERTIES = {
-  aborted: checkedProperty("aborted"),
-  reason: checkedProperty("reason"),
-  throwIfAborted: {
-    configurable: true,
-    writable: true,
-    value() {
-      if (this.aborted)
-        throw this.reason;
-    }
-  }
-};
-function checkOnRead(signal, check) {
-  if (!checks.has(signal))
-    Object.defineProperties(signal, CHECKED_PROPERTIES);
-  checks.set(signal, check);
-  return signal;
-}
-function anySignal(caller, end) {
-  const joint = new AbortController;
-  const unfollows = [];
-  const leave = () => {
-    for (const unfollow of unfollows)
-      unfollow();
-  };
-  for (const signal of [caller, end]) {
-    const abort = () => {
-      leave();
-      joint.abort(signal.reason);
-    };
-    if (signal.aborted)
-      joint.abort(signal.reason);
-    else
-      unfollows.push(onAbort(signal, abort));
-  }
-  if (joint.signal.aborted)
-    leave();
-  if (checks.has(caller) || checks.has(end))
-    checkOnRead(joint.signal, () => caller.aborted || end.aborted);
-  return { signal: joint.signal, leave };
 }
 
 // src/runtime/operation.ts
@@ -5702,6 +5749,7 @@ class WatchOpener {
         } catch (thrown) {
           const error = operation.ended ?? failureOf(thrown);
           operation.cancel(error);
+          this.#reconnectAfter(url, error);
           throw rules.attemptError?.(error) ?? error;
         } finally {
           timer?.cancel();
@@ -5724,7 +5772,12 @@ class WatchOpener {
     const error = operation.ended ?? failureOf(thrown);
     if (mayRepeat(error, "read"))
       this.options.addresses.leave(url, error);
+    this.#reconnectAfter(url, error);
     return error;
+  }
+  #reconnectAfter(url, { code }) {
+    if (code === "unavailable")
+      this.options.addresses.reconnect(url);
   }
 }
 function silenceError(what, ms) {
@@ -6060,7 +6113,7 @@ function olderReleaseError(cause) {
 
 // src/client/transport/watch-log.ts
 import { create as create9 } from "@bufbuild/protobuf";
-async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
+async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, awaitRetry, ...options }) {
   const { key, fromId } = create9(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const callNow = () => {
@@ -6068,10 +6121,22 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     return { ...limit, ...signal && { signal }, ...headers && { headers } };
   };
-  const readNewest = () => calls.positionReads.readNewest(key, callNow);
+  const readNewest = async (isEstablished) => {
+    for (;; ) {
+      try {
+        return await calls.positionReads.readNewest(key, callNow);
+      } catch (error) {
+        if (awaitRetry === undefined || !(initial || isEstablished))
+          throw error;
+        await awaitRetry(error, isEstablished);
+      }
+    }
+  };
   const position = new WatchPosition(fromId ?? "");
   if (fromId === undefined)
-    position.begin(await readNewest());
+    position.begin(await readNewest(false));
+  if (initial && position.current)
+    yield create9(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
   const request = () => ({ key, fromId: position.after, heartbeats: true });
   for (let isEstablished = fromId === undefined;; isEstablished = true) {
@@ -6085,7 +6150,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options
     } catch (error) {
       if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion)
         throw error;
-      if (!position.skipErased(await readNewest()))
+      if (!position.skipErased(await readNewest(true)))
         throw expiredError(key, position.after);
     }
   }
@@ -6100,6 +6165,9 @@ class WatchPosition {
   #newest = null;
   constructor(after) {
     this.after = after;
+  }
+  get current() {
+    return this.#newest?.deleted ? null : this.#newest;
   }
   get isAfterSeenVersion() {
     return this.#newest !== null && this.after !== "";
@@ -6316,7 +6384,17 @@ function fieldNames({ members }) {
 function createClient(options) {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+  const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+  return makeAnyClient(HedgerowService, (method) => {
+    const call = Reflect.get(client, method.localName) ?? null;
+    return call !== null && givesStream(method) ? leavable(call) : call;
+  });
+}
+function givesStream({ methodKind }) {
+  return methodKind === "server_streaming" || methodKind === "bidi_streaming";
+}
+function leavable(call) {
+  return (request, options = {}) => withLeaveSignal((left) => untilLeft(left, options.signal, (signal) => call(request, { ...options, signal })));
 }
 function clientOf(calls, clock, checker) {
   const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(checker, method, functionOf(calls, clock, method));
@@ -6351,7 +6429,6 @@ function functionOf(calls, clock, method) {
 function checked(checker, method, call) {
   const { methodKind } = method;
   const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
-  const givesStream = methodKind === "server_streaming" || methodKind === "bidi_streaming";
   async function* checkedRequests(requests) {
     for await (const request of requests) {
       checker.check(method, request);
@@ -6366,7 +6443,7 @@ function checked(checker, method, call) {
       for (const request of takesStream && Array.isArray(given) ? given : [given])
         checker.check(method, request);
     } catch (error) {
-      return givesStream ? failingStream(error) : Promise.reject(error);
+      return givesStream(method) ? failingStream(error) : Promise.reject(error);
     }
     return call(given, options);
   };
@@ -8189,23 +8266,32 @@ class ClientSubscription {
 }
 
 // src/client/cluster/client-watches.ts
-var BUSY_PAUSE_MS = 1000;
+var RESTART_PAUSE_MS = 1000;
 
 class ClientWatches {
   options;
   #client;
   #isRefusalLogged = false;
+  #isOutageLogged = false;
+  #addressCheck = null;
   constructor(options) {
     this.options = options;
     this.#client = options.reportingClient((error) => this.#logRefusal(error));
   }
-  watch(key, { fromId, signal } = {}) {
-    const open = () => this.#client.watchLog({ key, fromId }, this.#callOf(signal));
-    return this.#responsesOf(open, signal, ({ entry }) => entryFromWire(entry));
+  watch(key, { fromId, initial, signal } = {}) {
+    const open = (ended) => {
+      const call = {
+        ...this.#callOf(ended),
+        initial,
+        awaitRetry: (error, isEstablished) => this.#awaitRetry(error, isEstablished, ended)
+      };
+      return this.#client.watchLog({ key, fromId }, call);
+    };
+    return withLeaveSignal((left) => this.#responsesOf(open, signal, left, ({ entry }) => entryFromWire(entry)));
   }
   watchPrefix({ prefix, cursor = "", signal }) {
-    const open = () => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(signal));
-    return this.#responsesOf(open, signal, batchFromWire);
+    const open = (ended) => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(ended));
+    return withLeaveSignal((left) => this.#responsesOf(open, signal, left, batchFromWire));
   }
   mirror(prefix, options) {
     const { runtime, logger, shutdown } = this.options;
@@ -8231,7 +8317,7 @@ class ClientWatches {
     };
     const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
     try {
-      for await (const response of this.#responsesOf(open, signal, (each) => each)) {
+      for await (const response of this.#responsesOf(open, undefined, signal, (each) => each)) {
         if (hasJumped())
           return;
         yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
@@ -8241,27 +8327,62 @@ class ClientWatches {
       throw isNodeStop ? mirrorOutageError(error) : error;
     }
   }
-  async* #responsesOf(open, signal, convert) {
+  async* #responsesOf(open, caller, left, convert) {
     for (let hasResponse = false;; ) {
+      const { signal, leave } = joinSignals(caller, left);
       try {
-        for await (const response of open()) {
+        for await (const response of open(signal)) {
           hasResponse = true;
           yield convert(response);
         }
         return;
       } catch (error) {
-        if (signal?.aborted)
+        if (signal.aborted)
           return;
         const isBusy = HedgerowError.is(error, "overloaded") && error.retryDelayMs !== NEVER_MS;
         if (hasResponse || !isBusy)
           throw withFix(error);
+        await sleep(this.options.runtime.clock, RESTART_PAUSE_MS, signal).catch(() => {});
+      } finally {
+        leave();
       }
-      await sleep(this.options.runtime.clock, BUSY_PAUSE_MS, signal).catch(() => {});
     }
   }
-  #callOf(signal) {
-    return { ...callOf({ signal }), onHeader: () => this.#isRefusalLogged = false };
+  async #awaitRetry(error, isEstablished, signal) {
+    let __stack = [];
+    try {
+      const { runtime, logger, shutdown } = this.options;
+      if (!HedgerowError.is(error) || !mayRepeat(error, "read") || error.retryDelayMs === NEVER_MS)
+        throw error;
+      const wait = __using(__stack, new Operation(runtime.clock, "watch", { signal }, Infinity, shutdown), 0);
+      wait.check();
+      if (!isEstablished && !await wait.race(this.#checkAddress()))
+        throw error;
+      if (!this.#isOutageLogged && error.code !== "overloaded") {
+        this.#isOutageLogged = true;
+        logger.warn("a watch cannot read its key from the database: trying again", errorFields(error));
+      }
+      await sleep(runtime.clock, RESTART_PAUSE_MS, wait.signal);
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
   }
+  #checkAddress() {
+    this.#addressCheck ??= this.#client.status({}).then(() => true, () => {
+      this.#addressCheck = null;
+      return false;
+    });
+    return this.#addressCheck;
+  }
+  #callOf(signal) {
+    return { ...callOf({ signal }), onHeader: this.#onOpened };
+  }
+  #onOpened = () => {
+    this.#isRefusalLogged = false;
+    this.#isOutageLogged = false;
+  };
   #logRefusal(error) {
     if (error.code !== "overloaded" || this.#isRefusalLogged)
       return;
@@ -8786,6 +8907,7 @@ class AttachLoop {
   #program = "awaiting";
   #opened = promiseWithResolvers();
   #lastFailure = null;
+  #isAskedToWait = false;
   constructor(options) {
     this.options = options;
   }
@@ -8793,20 +8915,27 @@ class AttachLoop {
     return this.#program === "running";
   }
   async start(wait) {
-    let __stack = [];
-    try {
-      const { runtime, closing } = this.options;
-      const waiting = __using(__stack, new Operation(runtime.clock, "attach", wait, WAIT_MS, closing), 0);
-      this.#stayAttached();
+    const { runtime, closing } = this.options;
+    this.#stayAttached();
+    for (;; ) {
+      var _hasErr = 0;
+      let __stack = [];
       try {
-        await waiting.race(this.#opened.promise);
-      } catch (error) {
-        throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
+        const waiting = __using(__stack, new Operation(runtime.clock, "attach", wait, WAIT_MS, closing), 0);
+        try {
+          return await waiting.race(this.#opened.promise);
+        } catch (error) {
+          if (!HedgerowError.is(error, "timeout"))
+            throw error;
+          if (wait.timeoutMs !== undefined || !this.#isAskedToWait)
+            throw this.#noNodeError(waiting.timeoutMs);
+          this.#isAskedToWait = false;
+        }
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
       }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
     }
   }
   startInBackground() {
@@ -8827,6 +8956,7 @@ class AttachLoop {
     const { closing, logger, outages } = this.options;
     const error = withOlderReleaseFix(HedgerowError.from(thrown));
     this.#lastFailure = error;
+    this.#isAskedToWait ||= asksToWait(error);
     if (closing.aborted)
       logger.debug("a call has failed while closing", { method, ...errorFields(error) });
     else if (this.isProgramRunning || isTemporary2(error))
@@ -8869,6 +8999,8 @@ class AttachLoop {
   }
   #noNodeError(waitMs) {
     const cause = this.#lastFailure ?? undefined;
+    if (cause !== undefined && asksToWait(cause))
+      return new HedgerowError("unavailable", `attach: not done within ${waitMs} ms: ${cause.message}`, { cause });
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
     const fix = "start one with --attach, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
@@ -8880,6 +9012,9 @@ function stateHandlersOf(steps) {
     return { prefix, handlesAlarm: timeoutMs !== null, alarmTimeoutMs: timeoutMs ?? 0 };
   });
   return { handlers };
+}
+function asksToWait({ code, retryDelayMs = 0 }) {
+  return code === "unavailable" && retryDelayMs > 0;
 }
 function isTemporary2(error) {
   return mayRepeat(error, "read") || error.code === "claim_lost";

@@ -939,8 +939,7 @@ interface Cluster extends AsyncDisposable {
     /**
      * Yields each version of `key` once, oldest first, also across leader changes. It yields the versions after `fromId`,
      * then new versions as they are written, including deletions. It skips purged versions. The watch starts with the
-     * iteration, so without `fromId` it misses earlier writes. To miss no write, pass the `version` of
-     * `get(key, { limit: 1 })`, or "" if the key has none.
+     * iteration, so without `fromId` it misses earlier writes. With `initial` it yields the current value first.
      *
      * Each `noAppend` put counts as a new version, but the watch may skip a value that was already replaced. Versions
      * that another cluster or program wrote arrive within the sync interval, maximum 30 s. Under a state prefix a
@@ -948,11 +947,11 @@ interface Cluster extends AsyncDisposable {
      *
      * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
      * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
-     * unreachable, the watch waits.
+     * unreachable, the watch waits. Only the start of a watch without `fromId` or `initial` then fails.
      *
      * @example
-     * for await (const { id, value } of cluster.watch("settings", { fromId: "" })) {
-     *   console.log(id, value); // all stored versions, then each new one
+     * for await (const { id, value } of cluster.watch("settings", { initial: true })) {
+     *   console.log(id, value); // the current value, then each new version
      * }
      */
     watch(key: string, options?: WatchOptions): AsyncIterableIterator<LogEntry>;
@@ -7484,7 +7483,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
      * are logged, and the process tries again. Excludes `waitMs` and `signal`. Default false.
      */
     readonly background?: boolean | undefined;
-    /** Milliseconds that `attach` waits for a node that is starting. Default 60,000. */
+    /** Milliseconds that `attach` waits for a node that is starting. Default: 60,000, renewed while the node waits for its database. */
     readonly waitMs?: number | undefined;
     /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
     readonly signal?: AbortSignal | undefined;

@@ -34,8 +34,8 @@ ${storeAnnotation(config)}${rootCertAnnotation(config)}${config.mode === "attach
       automountServiceAccountToken: false
       # Kubernetes would set variables for Services that begin with HEDGEROW_.
       enableServiceLinks: false
-      # preStop takes 5 s. A stop takes less than 1 s, or less than 20 s if the database does not respond.
-      terminationGracePeriodSeconds: 30
+      # Clients get up to 11 s to leave. The stop then takes less than 1 s, or less than 20 s without the database.
+      terminationGracePeriodSeconds: 40
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -211,7 +211,7 @@ ${port("service", 3000)}
             preStop:
               # The service stops after the node, which delivers messages until its own stop.
               sleep:
-                seconds: 10
+                seconds: 16
 ${SERVICE_RESOURCES}
 ${SERVICE_RIGHTS}
           volumeMounts:
@@ -290,6 +290,9 @@ function clientVariables(config: ManifestConfig): string {
   return `            # The names of the Service. The listener rejects requests for other host names.
             - name: HEDGEROW_HTTP_HOSTS
               value: ${JSON.stringify(serviceNames(config.name).join(","))}
+            # A stopping node serves until its clients have closed their idle connections, which takes them 5 s.
+            - name: HEDGEROW_SHUTDOWN_DELAY
+              value: 6s
             # Clients need one of these tokens. Probes need no token.
             - name: HEDGEROW_CLIENT_TOKEN_FILE
               value: ${SECRET_FOLDER}/${SECRET_KEYS.tokens}`;

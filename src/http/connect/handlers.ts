@@ -23,6 +23,9 @@ import { MAX_CALL_BYTES } from "../../rpc/limits.ts";
 import type { ReplyReservation } from "../../rpc/unsent-replies.ts";
 import { type IdleControl, pathOf, stoppedError, type WireHandler } from "../../rpc/server.ts";
 
+/** Names of the methods whose streams have no end of their own. */
+const ENDLESS_STREAM = /^(Watch|Hold|Subscribe)/;
+
 export interface ConnectHandlersOptions extends Omit<ClientCallOptions, "maxBytes"> {
   /** Maximum bytes of one message. Default 4 MiB + 64 KiB. */
   readonly maxBytes?: number;
@@ -117,6 +120,8 @@ async function serve(
     signal.addEventListener("abort", () => reservation.release(), { once: true });
   // Asks proxies such as nginx not to buffer a stream.
   if (!isUnary) call.context.responseHeader.set("x-accel-buffering", "no");
+  // A stop ends this stream and closes its connection together, so the client must not send its next request there.
+  if (ENDLESS_STREAM.test(spec.method.name)) call.context.responseHeader.set("connection", "close");
   return answer(call, type, reservation);
 }
 

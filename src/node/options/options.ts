@@ -54,6 +54,8 @@ export interface HttpOptions {
   readonly corsOrigins?: readonly string[] | undefined;
   /** Addresses and networks of proxies, such as `10.0.0.0/8`, whose `X-Forwarded-For` names the client. */
   readonly trustedProxies?: readonly string[] | undefined;
+  /** Milliseconds for which a stopping node still serves, and asks clients to leave. Give 6,000 behind a Service. Default 200. */
+  readonly shutdownDelayMs?: number | undefined;
   /** PEM files of a certificate with its chain, and of its key. Reloaded on change. Default: plain text. */
   readonly tls?: { readonly cert: string; readonly key: string } | undefined;
 }
@@ -392,6 +394,7 @@ const givenHttp = z
       hosts: schemaOf({ ...kinds.hostList, fallback: "" }),
       corsOrigins: schemaOf({ ...kinds.originList, fallback: "" }),
       trustedProxies: z.optional(z.array(z.string())),
+      shutdownDelayMs: z.optional(z.number().check(z.minimum(0), z.maximum(86_400_000))),
       tls: z.optional(z.strictObject({ cert: trimmedText, key: trimmedText })),
     },
     {

@@ -96,7 +96,7 @@ test("--mode sidecar runs the service beside a node that delivers signed message
   expect(service).toMatchObject({ image: "registry.example/orders:2", volumeMounts: [clients] });
   expect(resources.Secret.stringData["callback-key"]).toMatch(/^[0-9a-f]{64}$/);
   expect(service?.lifecycle.preStop.sleep.seconds).toBeGreaterThan(
-    container.lifecycle.preStop.sleep.seconds,
+    container.lifecycle.preStop.sleep.seconds + configOf(resources).shutdownDelay / 1_000,
   );
   const open: unknown = resources.NetworkPolicy.spec.ingress.at(-2);
   expect(open).toEqual({ ports: [{ port: "service" }, TUNNEL] });
@@ -525,9 +525,12 @@ describe("the container", () => {
   });
 
   test("is given the time that a stop may take", async () => {
-    const { pod, container } = podOf(await manifest());
+    const resources = await manifest("--store", STORE);
+    const { pod, container } = podOf(resources);
+    const delaySeconds = configOf(resources).shutdownDelay / 1_000;
+    expect(delaySeconds).toBeGreaterThan(5); // clients keep an idle connection for so long
     const SLOWEST_STOP_SECONDS = 20;
-    const needed = container.lifecycle.preStop.sleep.seconds + SLOWEST_STOP_SECONDS;
+    const needed = container.lifecycle.preStop.sleep.seconds + delaySeconds + SLOWEST_STOP_SECONDS;
     expect(pod.terminationGracePeriodSeconds).toBeGreaterThanOrEqual(needed);
   });
 });

@@ -60,6 +60,24 @@ test("before a stop responses ask clients to close their connections", async () 
   await listener.stop();
 });
 
+test("a request that began before the stop also asks its client to close the connection", async () => {
+  const listener = listen();
+  const entered = Promise.withResolvers<void>();
+  const response = Promise.withResolvers<Response>();
+  listener.serve(
+    answering(() => {
+      entered.resolve();
+      return response.promise;
+    }),
+  );
+  const fetched = fetch(`http://${listener.address}/`);
+  await entered.promise;
+  await listener.askClientsToClose(0);
+  response.resolve(new Response("served"));
+  expect((await fetched).headers.get("connection")).toBe("close");
+  await listener.stop();
+});
+
 test("a stall does not use up the time in which clients are asked to close", async () => {
   const listener = listen();
   const asking = listener.askClientsToClose();

@@ -52,6 +52,9 @@ type AttachConfig struct {
 	// stored state and an alarm. [Attach] fails with [ErrInvalidArgument] for a state's type that JSON cannot store, with
 	// [ErrNotFound] if the cluster lacks a prefix, and with [ErrNotSupported] at a node before release 0.6.0.
 	KeyStates KeyStates
+	// Makes a panic in OnSend, OnBroadcast or OnKey fail only its message, with [ErrHandlerFailed], and logs the stack. By
+	// default such a panic ends the process, since the handler may have left its memory half changed.
+	RecoverHandlers bool
 }
 
 // AttachedNode is a client whose process leads, owns keys and handles messages in the place of one node. It outlasts
@@ -61,7 +64,8 @@ type AttachConfig struct {
 // a candidate for the leadership while it has OnSend or a [AttachedNode.WhileLeader] task. It is one for keys while it
 // has KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
 //
-// A panic in a handler, task or observer is not recovered, as in any goroutine. Only the step of a [KeyState] fails instead.
+// A panic in a task, or in the step of a [KeyState], is a failure, and is logged with its stack. A panic in an observer
+// ends the process, and so does one in a handler without [AttachConfig.RecoverHandlers].
 type AttachedNode struct {
 	*Client
 

@@ -157,7 +157,7 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	if isStep(delivery) {
 		reply, change, err = d.process.states.run(ctx, delivery, d.process)
 	} else {
-		reply, err = h.handler(ctx, message)
+		reply, err = d.callHandler(ctx, h, message)
 	}
 	err = usableError(err)
 	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
@@ -168,6 +168,17 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		d.logFailure(delivery, err)
 	}
 	return result
+}
+
+func (d *dispatcher) callHandler(ctx context.Context, h handling, message Message) (reply []byte, err error) {
+	if !d.process.config.RecoverHandlers {
+		return h.handler(ctx, message)
+	}
+	err = callRecovering(d.process.logger, handlerName(h.delivery), func() error {
+		reply, err = h.handler(ctx, message)
+		return err
+	})
+	return reply, err
 }
 
 func isStep(delivery *pb.Delivery) bool {

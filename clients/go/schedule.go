@@ -78,7 +78,7 @@ type schedule struct {
 
 // Schedule runs job at each time of a cron expression, such as "30 2 * * *" or "@every 30s", in one of the processes
 // that declare the schedule. The job's context ends when its lock is lost, after [JobTimeout], and [Grace] after the
-// schedule ends.
+// schedule ends. A panic in job fails the attempt, and is logged with its stack.
 //
 // Schedule blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
 // returns and logs an error if its first request is refused, for example for a wrong expression. With @every or L it
@@ -232,8 +232,9 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	}
 
 	returned := make(chan error, 1)
+	job := func() error { return s.job(jobCtx, run) }
 	go callDetectingGoexit(s.logger, "a scheduled job",
-		func() { returned <- usableError(s.job(jobCtx, run)) },
+		func() { returned <- callRecovering(s.logger, "a scheduled job", job) },
 		func() { returned <- errGoexit })
 	select {
 	case err = <-returned:

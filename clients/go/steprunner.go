@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"sync"
 
 	pb "hedgerow/hedgerowv1"
@@ -32,8 +31,7 @@ type stepRunner[T any] struct {
 func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *AttachedNode) (reply []byte, change *pb.StepChange, err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			r.logger.Error("a step has panicked", "key", delivery.Key, "error", value, "stack", string(debug.Stack()))
-			reply, change, err = nil, nil, fmt.Errorf("panic: %v", value)
+			reply, change, err = nil, nil, logPanic(r.logger.With("key", delivery.Key), "a step", value)
 		}
 	}()
 	stored := r.codec.Initial()

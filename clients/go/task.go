@@ -86,7 +86,7 @@ func (t *heldTask) attempt(ctx context.Context, held Held) error {
 	held.attempt = &heldCtx
 	began := time.Now()
 	defer time.AfterFunc(stableAttemptTime, func() { t.failures.Store(0) }).Stop()
-	err := usableError(t.task(taskCtx, held))
+	err := callRecovering(t.logger, "a task", func() error { return t.task(taskCtx, held) })
 	if time.Since(began) >= stableAttemptTime {
 		t.failures.Store(0)
 		t.pauses = 0

@@ -1,6 +1,7 @@
 package hedgerow
 
-// Calls of the user's functions. Outside a step a panic stays a panic, but no other end of such a function harms the client.
+// Calls of the user's functions. Outside a step or callRecovering a panic stays a panic, but no other end of such a
+// function harms the client.
 
 import (
 	"errors"
@@ -27,6 +28,22 @@ func callDetectingGoexit(logger *slog.Logger, what string, f, onExit func()) {
 	}()
 	f()
 	hasReturned = true
+}
+
+// callRecovering returns the result of f. If f panics, it logs the stack, and returns the panic as an error.
+func callRecovering(logger *slog.Logger, what string, f func() error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = logPanic(logger, what, value)
+		}
+	}()
+	return usableError(f())
+}
+
+// logPanic logs a recovered panic, and returns its error. Only a deferred function still has the panic's stack.
+func logPanic(logger *slog.Logger, what string, value any) error {
+	logger.Error(what+" has panicked", "error", value, "stack", string(debug.Stack()))
+	return fmt.Errorf("panic: %v", value)
 }
 
 // callInGoroutine calls f in a goroutine of its own, and returns its result. runtime.Goexit is errGoexit.

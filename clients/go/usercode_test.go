@@ -77,3 +77,57 @@ func TestObserversThatExitGetTheirNextCalls(t *testing.T) {
 		return min(gaps.Load(), owners.Load(), members.Load(), changes.Load()) >= 2
 	})
 }
+
+func TestJobThatPanicsIsRecordedAsFailedAndLogsItsStack(t *testing.T) {
+	ctx, _ := begin(t)
+	var log logRecorder
+	config := log.config()
+	config.Addresses, config.Token, config.Timeout = addresses, token, patience
+	client, name := must(hedgerow.Connect(config)), "panicking"
+	defer client.Close()
+	go client.Schedule(ctx, name, "30 2 29 2 *", func(context.Context, hedgerow.Run) error { panic("on purpose") })
+	until(t, "the run begins", func() bool { return errOf(client.RunSchedule(ctx, name)) == nil })
+	until(t, "the run fails", func() bool { return must(client.Runs(ctx, name))[0].Outcome == "failed" })
+	expect(t, []any{must(client.Runs(ctx, name))[0].Error, log.count("usercode_test.go") > 0}, "[panic: on purpose true]")
+}
+
+func TestTaskThatPanicsRunsAgainAndLogsItsStack(t *testing.T) {
+	ctx, proxy := beginAttached(t)
+	var log logRecorder
+	node := attach(t, proxy.URL, hedgerow.AttachConfig{Config: log.config()})
+	var retries atomic.Int32
+	panicOnce := func() func(context.Context, hedgerow.Held) error {
+		var first context.Context
+		return func(ctx context.Context, _ hedgerow.Held) error {
+			if first == nil {
+				first = ctx
+				panic("on purpose")
+			}
+			if first.Err() != nil {
+				retries.Add(1)
+			}
+			return nil
+		}
+	}
+	go node.WhileLeader(ctx, panicOnce())
+	go node.WhileOwner(ctx, "a", panicOnce())
+	go node.WhileLocked(ctx, "panicking", panicOnce(), longLease)
+	until(t, "each task runs again after its first context has ended", func() bool { return retries.Load() >= 3 })
+	expect(t, []any{log.count("a task has panicked"), log.count("usercode_test.go") > 0}, "[3 true]")
+}
+
+func TestWithRecoverHandlersAPanicFailsOnlyItsMessageAndReleasesItsLock(t *testing.T) {
+	ctx, proxy := beginAttached(t)
+	var log logRecorder
+	onKey := func(ctx context.Context, m hedgerow.Message) ([]byte, error) {
+		return m.Data, m.Node.WithLock(ctx, "recovered", func(ctx context.Context, _ hedgerow.Held) error {
+			return errOf(m.Node.Update(ctx, "recovered", func(context.Context, string, bool) (string, error) {
+				return string(m.Data[0]), nil
+			}))
+		}, longLease)
+	}
+	node := attach(t, proxy.URL, hedgerow.AttachConfig{Config: log.config(), OnKey: onKey, RecoverHandlers: true})
+	expectError(t, errOf(node.SendToOwner(ctx, "a", nil)), hedgerow.ErrHandlerFailed, "panic: runtime error: index out of range")
+	expect(t, string(must(node.SendToOwner(ctx, "a", []byte("next")))), "next")
+	expect(t, []any{log.count("OnKey has panicked"), log.count("usercode_test.go") > 0}, "[1 true]")
+}

@@ -39,7 +39,7 @@ type Config struct {
 	TokenFunc func(context.Context) (string, error)
 	// Authorities and certificates for https addresses. Excludes Transport.
 	TLS *tls.Config
-	// Sends all requests, for example with traces. It has the effect of DisableSharedRequests.
+	// Sends all requests, for example with traces. Without ShareRequests it has the effect of DisableSharedRequests.
 	Transport http.RoundTripper
 	// Sends each call in a request of its own. By default, concurrent calls for keys, locks and permits share requests,
 	// and watches, mirrors and subscriptions share one stream, which is faster. Each call keeps its own deadline, retries
@@ -51,6 +51,9 @@ type Config struct {
 	Logger *slog.Logger
 	// Called when the client's ephemeral keys are lost: put them again. Called again until it returns nil.
 	OnEphemeralLost func(context.Context) error
+	// Shares requests although Transport is set. Transport then sees a batch or a feed in place of its calls, so it must
+	// not take credentials from a caller's context: use TokenFunc. Excludes DisableSharedRequests.
+	ShareRequests bool
 }
 
 // Client calls the nodes of one cluster. It is safe for concurrent use. Its locks, permits and ephemeral keys last until
@@ -122,7 +125,7 @@ func Connect(config Config) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		if config.Transport == nil && !config.DisableSharedRequests {
+		if config.ShareRequests || (config.Transport == nil && !config.DisableSharedRequests) {
 			endpoint.api, endpoint.feeds = newSharingAPI(c, endpoint), newAddressFeeds(c, endpoint)
 		}
 		c.endpoints = append(c.endpoints, endpoint)
@@ -142,6 +145,8 @@ func (config Config) check() error {
 		return usageError("Config has both Token and TokenFunc: give one")
 	case config.TLS != nil && config.Transport != nil:
 		return usageError("Config has both TLS and Transport: set TLS in your Transport")
+	case config.ShareRequests && config.DisableSharedRequests:
+		return usageError("Config has both ShareRequests and DisableSharedRequests: give one")
 	case config.Timeout != 0 && config.Timeout < time.Millisecond:
 		return usageError("Config.Timeout is %v: give a duration such as 10*time.Second", config.Timeout)
 	}

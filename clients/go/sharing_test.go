@@ -211,12 +211,35 @@ func TestConcurrentCallersShareRequestsUnlessDisabled(t *testing.T) {
 		expectNoErrors(t, start(callers, func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), "v")) })())
 		return p.requests()
 	}
-	shared := putAll(hedgerow.Config{})
-	expect(t, []bool{shared["BatchWrites"] > 0, shared["Put"]+shared["BatchWrites"] < callers}, "[true true]")
+	for _, config := range []hedgerow.Config{{}, {Transport: http.DefaultTransport, ShareRequests: true}} {
+		shared := putAll(config)
+		expect(t, []bool{shared["BatchWrites"] > 0, shared["Put"]+shared["BatchWrites"] < callers}, "[true true]")
+	}
 	for _, config := range []hedgerow.Config{{DisableSharedRequests: true}, {Transport: http.DefaultTransport}} {
 		single := putAll(config)
 		expect(t, []bool{len(single) == 1, single["Put"] >= callers}, "[true true]")
 	}
+}
+
+// methodRecorder is a transport that records the methods of its requests.
+type methodRecorder struct{ seen sync.Map }
+
+func (r *methodRecorder) RoundTrip(request *http.Request) (*http.Response, error) {
+	r.seen.Store(path.Base(request.URL.Path), true)
+	return http.DefaultTransport.RoundTrip(request)
+}
+
+func TestWithShareRequestsTheFeedPassesThroughTheTransport(t *testing.T) {
+	ctx, _ := begin(t)
+	var transport methodRecorder
+	config := hedgerow.Config{Addresses: addresses, Transport: &transport, ShareRequests: true}
+	must(connect(t, config).Mirror(ctx, t.Name()))
+	_, hasFeed := transport.seen.Load("WatchFeed")
+	_, hasSingleStream := transport.seen.Load("WatchPrefix")
+	expect(t, []bool{hasFeed, hasSingleStream}, "[true false]")
+
+	config.DisableSharedRequests = true
+	expectError(t, errOf(hedgerow.Connect(config)), hedgerow.ErrInvalidArgument, "give one")
 }
 
 func TestLongQueueLeavesInSeveralBatches(t *testing.T) {

@@ -7436,8 +7436,8 @@ interface ClientOptions {
     readonly fetch?: Fetch | undefined;
     /**
      * Whether concurrent reads, writes and calls of locks may share a request, which is faster. With `connect` and `attach`,
-     * watches, mirrors and subscriptions then share one stream. Default true. Never with `interceptors` or `fetch`, which
-     * see each call.
+     * watches, mirrors and subscriptions then share one stream. Default: true, but false with `interceptors` or `fetch`.
+     * With true these see a batch or a feed in place of its calls, so give a caller's own credentials by `token`.
      */
     readonly shareRequests?: boolean | undefined;
 }

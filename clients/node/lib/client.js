@@ -1508,7 +1508,7 @@ function checkClientOptions(options) {
     throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
   if (retries !== null && !(retries >= 0))
     throw usageError(`retries ${retries}: give 0 or more`);
-  const { interceptors = [], shareRequests = true } = options;
+  const { interceptors = [] } = options;
   const ownFetch = (url, init) => platformFetch(url, { ...init, ...tls && { tls } });
   return {
     urls,
@@ -1517,7 +1517,7 @@ function checkClientOptions(options) {
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
     interceptors,
-    shareRequests: shareRequests && interceptors.length === 0 && options.fetch === undefined,
+    shareRequests: options.shareRequests ?? (interceptors.length === 0 && options.fetch === undefined),
     http: fetchClient(options.fetch ?? ownFetch),
     headers: async () => headersWith(await authorizationOf(token)),
     authorization: () => authorizationOf(token)
@@ -2522,7 +2522,7 @@ import {
   encodeEnvelope,
   readAllBytes
 } from "@connectrpc/connect/protocol";
-import { createTransport } from "@connectrpc/connect/protocol-connect";
+import { createTransport, endStreamFlag as endStreamFlag2 } from "@connectrpc/connect/protocol-connect";
 
 // src/rpc/errors.ts
 import { create as create2 } from "@bufbuild/protobuf";
@@ -2844,6 +2844,10 @@ async function plainCall(options, method, request, attempt) {
   header.set("content-type", "application/proto");
   header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
   try {
+    if (options.interceptors?.length) {
+      const message = codecOf(method).request.parse(request);
+      return await connectionTo(options).unary(method, attempt.signal, undefined, header, message);
+    }
     const response = await post(options, method, header, request, attempt.signal);
     const bytes = await readAllBytes(response.body, MAX_BYTES2);
     return { header: response.header, message: codecOf(method).response.parse(bytes) };
@@ -2858,9 +2862,17 @@ async function plainStream(options, method, request, signal, header) {
   return { header: response.header, message: messagesOf(response.body, codecOf(method).response) };
 }
 function openPlainStream(options, method, request, signal, header = new Headers) {
+  if (options.interceptors?.length) {
+    return connectionTo(options).stream(method, signal, undefined, header, onlyChunk(request)).then(({ header, message }) => ({ header, body: bodyOf(message, codecOf(method).response) }));
+  }
   header.set("content-type", "application/connect+proto");
   const body = encodeEnvelope(0, codecOf(method).request.serialize(request));
   return post(options, method, header, body, signal);
+}
+async function* bodyOf(messages, codec) {
+  for await (const message of messages)
+    yield encodeEnvelope(0, codec.serialize(message));
+  yield encodeEnvelope(endStreamFlag2, new TextEncoder().encode("{}"));
 }
 async function* messagesOf(body, codec) {
   const reader = new ResponseDecoder(codec, MAX_BYTES2);
@@ -2879,8 +2891,8 @@ function post(options, { parent, name }, header, bytes, signal) {
   const body = onlyChunk(bytes);
   return sendRequest(options, { url, method: "POST", header, body, signal }, false);
 }
-async function* onlyChunk(bytes) {
-  yield bytes;
+async function* onlyChunk(chunk) {
+  yield chunk;
 }
 
 class FetchFailure extends Error {
@@ -4889,8 +4901,8 @@ class AttemptSender {
     let __stack = [];
     try {
       const attempt = __using(__stack, new Operation(this.clock, what, { signal }, timeoutMs, this.shutdown), 0);
-      const { http, headers, graceMs, shareRequests } = this.options;
-      const connection = { url, http, headers, graceMs };
+      const { http, headers, graceMs, interceptors, shareRequests } = this.options;
+      const connection = { url, http, headers, graceMs, interceptors };
       const encoded = codecOf(method).request.serialize(request);
       const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
       const response = carrier ? await this.shared.call(carrier, {
@@ -4910,13 +4922,13 @@ class AttemptSender {
   }
   async #joinFeed(feeds, url, method, request, operation) {
     const bytes = codecOf(method).request.serialize(request).length;
-    const { http, headers } = this.options;
+    const { http, headers, interceptors } = this.options;
     const item = itemRequestOf(method, request);
     while (feeds.carries(url, bytes)) {
       const authorization = await operation.race(this.options.authorization());
       if (!feeds.carries(url, bytes))
         break;
-      const stream = feeds.add({ url, http, headers }, authorization, item, bytes, operation);
+      const stream = feeds.add({ url, http, headers, interceptors }, authorization, item, bytes, operation);
       const first = await stream.next();
       if (first !== "reopen")
         return { stream, first };
@@ -4935,7 +4947,8 @@ class AttemptSender {
     return response;
   }
   #isPlain({ headers, onTrailer }) {
-    return this.options.interceptors.length === 0 && !headers && !onTrailer;
+    const { interceptors, shareRequests } = this.options;
+    return (shareRequests || interceptors.length === 0) && !headers && !onTrailer;
   }
   #transportTo(url) {
     return this.#transports.get(url);

@@ -61,7 +61,7 @@ interface RespondingStream<Response = Message> {
 
 /**
  * Sends one attempt of a call to one address. An attempt travels in a shared request or a feed, as a plain request of its own, or
- * through Connect's transport, which is slower but has interceptors, headers and trailers.
+ * through Connect's transport, which is slower but has headers and trailers. Interceptors see every request.
  */
 export class AttemptSender {
   readonly #transports: ReadonlyMap<string, Transport>;
@@ -164,8 +164,8 @@ export class AttemptSender {
     { what, callerSignal: signal }: Operation,
   ): Promise<PlainResponse<MessageShape<O>>> {
     using attempt = new Operation(this.clock, what, { signal }, timeoutMs, this.shutdown);
-    const { http, headers, graceMs, shareRequests } = this.options;
-    const connection: NodeConnectionOptions = { url, http, headers, graceMs };
+    const { http, headers, graceMs, interceptors, shareRequests } = this.options;
+    const connection: NodeConnectionOptions = { url, http, headers, graceMs, interceptors };
     const encoded = codecOf(method).request.serialize(request);
     const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
     const response = carrier
@@ -191,13 +191,19 @@ export class AttemptSender {
     operation: Operation,
   ): Promise<RespondingStream | null> {
     const bytes = codecOf(method).request.serialize(request).length;
-    const { http, headers } = this.options;
+    const { http, headers, interceptors } = this.options;
     const item = itemRequestOf(method, request);
     while (feeds.carries(url, bytes)) {
       // Read here, since a token's function may depend on the caller's context. A reopened item needs the current token.
       const authorization = await operation.race(this.options.authorization());
       if (!feeds.carries(url, bytes)) break;
-      const stream = feeds.add({ url, http, headers }, authorization, item, bytes, operation);
+      const stream = feeds.add(
+        { url, http, headers, interceptors },
+        authorization,
+        item,
+        bytes,
+        operation,
+      );
       const first = await stream.next();
       if (first !== "reopen") return { stream, first };
     }
@@ -225,7 +231,8 @@ export class AttemptSender {
   }
 
   #isPlain({ headers, onTrailer }: CallOptions): boolean {
-    return this.options.interceptors.length === 0 && !headers && !onTrailer;
+    const { interceptors, shareRequests } = this.options;
+    return (shareRequests || interceptors.length === 0) && !headers && !onTrailer;
   }
 
   #transportTo(url: string): Transport {

@@ -1,4 +1,4 @@
-import type { DescMethod, DescMethodUnary, Message } from "@bufbuild/protobuf";
+import type { DescMethod, DescMethodStreaming, DescMethodUnary, Message } from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import {
   createMethodSerializationLookup,
@@ -8,7 +8,7 @@ import {
   type UniversalClientRequest,
   type UniversalClientResponse,
 } from "@connectrpc/connect/protocol";
-import { createTransport } from "@connectrpc/connect/protocol-connect";
+import { createTransport, endStreamFlag } from "@connectrpc/connect/protocol-connect";
 import { HedgerowError, isError } from "../../errors.ts";
 import {
   isCertificateRejected,
@@ -81,8 +81,8 @@ export interface PlainResponse<T = Message> {
 }
 
 /**
- * Makes a unary call without interceptors, headers and trailers. It skips Connect's transport, whose signals and pipes
- * are slow on Node. `request` is encoded.
+ * Makes a unary call without headers and trailers. Without interceptors it skips Connect's transport, whose signals and
+ * pipes are slow on Node. `request` is encoded.
  */
 export async function plainCall(
   options: NodeConnectionOptions,
@@ -94,6 +94,10 @@ export async function plainCall(
   header.set("content-type", "application/proto");
   header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
   try {
+    if (options.interceptors?.length) {
+      const message = codecOf(method).request.parse(request);
+      return await connectionTo(options).unary(method, attempt.signal, undefined, header, message);
+    }
     const response = await post(options, method, header, request, attempt.signal);
     const bytes = await readAllBytes(response.body, MAX_BYTES);
     return { header: response.header, message: codecOf(method).response.parse(bytes) };
@@ -123,10 +127,24 @@ export function openPlainStream(
   request: Message,
   signal: AbortSignal,
   header = new Headers(),
-): Promise<UniversalClientResponse> {
+): Promise<Pick<UniversalClientResponse, "header" | "body">> {
+  if (options.interceptors?.length) {
+    return connectionTo(options)
+      .stream(method as DescMethodStreaming, signal, undefined, header, onlyChunk(request))
+      .then(({ header, message }) => ({ header, body: bodyOf(message, codecOf(method).response) }));
+  }
   header.set("content-type", "application/connect+proto");
   const body = encodeEnvelope(0, codecOf(method).request.serialize(request));
   return post(options, method, header, body, signal);
+}
+
+/** Encodes the responses that have passed the interceptors, since a feed counts their bytes. */
+async function* bodyOf(
+  messages: AsyncIterable<Message>,
+  codec: Serialization<Message>,
+): AsyncGenerator<Uint8Array> {
+  for await (const message of messages) yield encodeEnvelope(0, codec.serialize(message));
+  yield encodeEnvelope(endStreamFlag, new TextEncoder().encode("{}"));
 }
 
 /** Yields the messages in the body of a stream's response. */
@@ -156,8 +174,8 @@ function post(
   return sendRequest(options, { url, method: "POST", header, body, signal }, false);
 }
 
-export async function* onlyChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
+export async function* onlyChunk<T>(chunk: T): AsyncGenerator<T> {
+  yield chunk;
 }
 
 /** The `cause` of a call's error if its connection failed. The call's code is `unavailable` if nothing was sent. */

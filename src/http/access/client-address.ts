@@ -70,11 +70,11 @@ export function requiresTokens(
 export class StreamGate {
   readonly #open = new Map<string, number>();
 
-  /** `purpose` and `setting` name the streams and their limit in errors. A limit without a setting is fixed. */
+  /** `purpose` names the streams in errors, and `fix` says how to get more. */
   constructor(
     private readonly maxStreams: number,
     private readonly purpose: string,
-    private readonly setting?: string,
+    private readonly fix = "end one first",
   ) {}
 
   /**
@@ -85,9 +85,7 @@ export class StreamGate {
     const open = this.#open.get(client) ?? 0;
     if (open >= this.maxStreams) {
       const problem = `${open} streams of this client are open already for ${this.purpose}`;
-      const fix =
-        this.setting === undefined ? "end one first" : `end one, or raise ${this.setting}`;
-      throw new HedgerowError("overloaded", `${problem}: ${fix}`);
+      throw new HedgerowError("overloaded", `${problem}: ${this.fix}`);
     }
     this.#open.set(client, open + 1);
     // `openCall` creates all contexts.

@@ -86,3 +86,17 @@ test("a stream counts after its deadline until the client reads the rest or leav
   expect(await (await watch()).text()).toContain("not done within 20 ms");
   app.stop();
 });
+
+test("at the limit of single watches, the error names each client's option for a feed", async () => {
+  const node = fakeNode();
+  const app = appFor(node, { api: loneApi(node, systemClock(), { maxCalls: 10, maxStreams: 1 }) });
+  const open = (method: string) => {
+    const url = `http://127.0.0.1:9090/hedgerow.v1.HedgerowService/${method}`;
+    const init = { method: "POST", headers: { "content-type": "application/connect+json" } };
+    return app.fetch(new Request(url, { ...init, body: envelope(Buffer.from("{}")) }));
+  };
+  await (await open("WatchMembers")).body?.getReader().read();
+  const refusal = await (await open("WatchPrefix")).text();
+  app.stop();
+  expect(refusal).toMatch(/shareRequests.*ShareRequests.*share_requests/);
+});

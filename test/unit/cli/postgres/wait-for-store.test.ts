@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { createClient } from "../../../../src/client/index.ts";
 import { attach } from "../../../../src/client/node.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
@@ -65,8 +66,9 @@ describeWithPostgres("a node that waits for its store", () => {
     const [line] = await node.waitForOutput(WAITING);
     expect(line).toContain(relay.host);
     await expectLiveAndUnready(url);
-    const status = await cli(["status", "--server", url, "--timeout", "1s"]);
-    expect(status.stderr).toContain("waiting for its database");
+    const status = createClient({ addresses: url, retries: 0, timeoutMs: 60_000 }).status({});
+    await expect(status).rejects.toMatchObject({ code: "unavailable", retryDelayMs: 50 });
+    await expect(attach(url, { waitMs: 1_000 })).rejects.toMatchObject({ code: "unavailable" });
 
     const [attached] = await Promise.all([attach(url), relay.accept()]);
     atEnd(() => attached.close());

@@ -154,6 +154,37 @@ test("interceptors and a user's fetch see each call, and shareRequests turns sha
   expect(seen.filter((url) => url.endsWith("/Get"))).toHaveLength(2 * CALLS);
 });
 
+test.each(["interceptors", "fetch"] as const)(
+  "with shareRequests beside %s, calls and watches share requests, which all pass through it",
+  async (option) => {
+    const seen: string[] = [];
+    const note = (url: string) => seen.push(url.slice(url.lastIndexOf("/") + 1));
+    const interceptor: Interceptor = (next) => (request) => {
+      note(request.url);
+      return next(request);
+    };
+    const ownFetch = (url: string, init: RequestInit) => {
+      note(url);
+      return fetch(url, init);
+    };
+    const observer = option === "fetch" ? { fetch: ownFetch } : { interceptors: [interceptor] };
+    const { cluster, proxy, key } = await scene({ ...observer, shareRequests: true });
+    seen.length = 0; // the scene has made a put
+    await atOnce((i) => cluster.put(key(i), `${i}`));
+    const outcomes = await atOnce((i) => outcomeOf(cluster.put(key(i), "", { ifVersion: "" })));
+    expect(new Set(outcomes)).toEqual(new Set(["conflict"]));
+    expect(proxy.batched("Put")).toBeGreaterThan(0);
+    expect(seen.filter((name) => name.startsWith("Batch"))).toHaveLength(proxy.batches.length);
+    expect(seen.filter((name) => name === "Put")).toHaveLength(proxy.alone("Put"));
+
+    const mirrors = [await cluster.mirror(key("a")), await cluster.mirror(key("b"))];
+    await Promise.all([cluster.put(key("a"), ""), cluster.put(key("b"), "")]);
+    await until("both mirrors have their key", () => mirrors.every(({ size }) => size === 1));
+    expect(seen).toEqual(expect.arrayContaining(["WatchFeed", "ChangeFeed"]));
+    expect(seen).not.toContain("WatchPrefix");
+  },
+);
+
 test("createClient shares by fetch, except for acquisitions and calls that use headers", async () => {
   const { proxy, key } = await scene();
   const client = createClient({ addresses: proxy.url });

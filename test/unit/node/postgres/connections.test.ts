@@ -185,8 +185,7 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
     expect(proxy.sent.filter((chunk) => chunk.includes("END) AS timeline\0")).length).toBeLessThan(
       10,
     );
-    const before = proxy.sent.length;
-    await Bun.sleep(300);
+    const before = await untilStill(() => proxy.sent.length, 400); // background work also uses the connection
     await node.put("k", "v");
     expect(proxy.sent.slice(before).join()).toContain("END) AS timeline\0");
   });

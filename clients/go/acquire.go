@@ -140,7 +140,7 @@ func (f *waitFailures) endsWait() bool {
 }
 
 // isUnreachable reports whether no node has responded in time. One node that dies or hangs during a wait can use up that
-// time, so each address gets a request first.
+// time, so each address gets a request first, and a Service gets two.
 func (f *waitFailures) isUnreachable() bool {
-	return !f.hasResponded && f.count >= len(f.client.endpoints) && time.Now().After(f.respondBy)
+	return !f.hasResponded && f.count >= max(2, len(f.client.endpoints)) && time.Now().After(f.respondBy)
 }

@@ -67,6 +67,10 @@ export const ONE_ADDRESS: readonly Case[] = [
     const grant: Step[] = [{ whenever: acquire, with: fields, respond: granted }, { returns }];
     return [
       {
+        name: `if the first request for a ${kind} is silent beyond the client's timeout, the wait goes on`,
+        steps: [{ call: kind, name: "orders" }, { request: acquire, respond: "nothing" }, grant],
+      },
+      {
         name: `if the only address is silent, a wait of 10 s for a ${kind} has time for another request`,
         steps: [
           { call: kind, name: "orders", timeoutMs: 10_000 },

@@ -62,6 +62,7 @@ class ClaimWait:
         """The time by which the next call must begin."""
         if self.is_try and not is_refusal:
             return self._connect_deadline  # a try does not wait for the holder, but for a node
-        if pause > 0 and not self._has_responded:  # each address has failed, and may be wrong
+        # Each address has failed, and may be wrong. A Service gets two calls, since one pod may have vanished.
+        if pause > 0 and self._failures > 0 and not self._has_responded:
             return min(self.deadline, self._connect_deadline)
         return self.deadline

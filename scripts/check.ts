@@ -66,12 +66,19 @@ async function checkPython(): Promise<Outcome> {
   return combine(outcomes);
 }
 
-/** Checks the format of all Go code, and lints the client and the benchmarks' programs. */
+/** Checks the format of all Go code, and lints the client, the examples and the benchmarks' programs. */
 async function checkGo(): Promise<Outcome> {
   if (Bun.which("go") === null) return { ok: false, output: "go is missing: install Go\n" };
-  const { output: unformatted } = await run(["gofmt", "-d", "bench", "clients/go", "test"]);
+  const { output: unformatted } = await run([
+    "gofmt",
+    "-d",
+    "bench",
+    "clients/go",
+    "examples",
+    "test",
+  ]);
   const outcomes = [{ ok: unformatted === "", output: unformatted }];
-  for (const module of ["clients/go", "bench/contenders/on-go"]) {
+  for (const module of ["clients/go", "examples", "bench/contenders/on-go"]) {
     const go = (...words: string[]) => run(["go", "-C", module, ...words]);
     outcomes.push(await go("vet", "-tags", "rules", "./..."));
     outcomes.push(

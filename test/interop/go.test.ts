@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { Cluster, freePlaces } from "../process/processes.ts";
-import { blocksOf } from "../repo/docs/manual.ts";
+import { programsOf } from "../repo/docs/examples.ts";
 import { MODULE, run } from "./go-kit.ts";
 
 const root = join(import.meta.dir, "../..");
@@ -15,7 +15,7 @@ test("the gRPC program for Go of docs/reference/protocol.md", async () => {
   const [node] = cluster.nodes;
   const folder = await temporaryFolder();
   const program =
-    blocksOf("docs/reference/protocol.md").find(({ name }) => name === "grpc")?.source ?? "";
+    programsOf("docs/reference/protocol.md").find(({ name }) => name === "grpc")?.source ?? "";
   await Bun.write(join(folder, "main.go"), program.replace("127.0.0.1:8181", `${node?.grpc}`));
   await Bun.write(join(folder, "go.mod"), MODULE);
 

@@ -10,7 +10,7 @@ import { startProcess } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
 import { until } from "../kit/wait.ts";
 import { BINARY } from "../process/processes.ts";
-import { blocksOf } from "../repo/docs/manual.ts";
+import { programsOf } from "../repo/docs/examples.ts";
 import { installNpmPackages, type Runner, RUNNERS } from "./test-nodes/runners.ts";
 
 /** The first test of a language installs or compiles its packages. */
@@ -125,7 +125,7 @@ describe.each(["lost lock", "lost leadership", "alarms"])("the guide's program %
   test.each([RUNNERS.pytest, RUNNERS["go test"], RUNNERS.Vitest])(
     "passes in $language",
     (runner) => {
-      const block = blocksOf("docs/guide/testing.md").find(
+      const block = programsOf("docs/guide/testing.md").find(
         ({ name, language }) => name === program && language === runner.language,
       );
       return expectPasses(runner, block?.source ?? "");

@@ -5,7 +5,7 @@ import { isAlive, Process, testFolder } from "../kit/cli/process-kit.ts";
 import { startProcess } from "../kit/cli/serve-kit.ts";
 import { freePortRange } from "../kit/ports.ts";
 import { until } from "../kit/wait.ts";
-import { blocksOf } from "../repo/docs/manual.ts";
+import { programsOf } from "../repo/docs/examples.ts";
 import { type Language, REPOSITORY } from "./languages.ts";
 
 const START_MS = 300_000;
@@ -29,7 +29,7 @@ export class Newcomer {
 
   /** Returns a block of the manual, with this user's port, folder of programs and repository. */
   readBlock(page: string, name: string, language: string): string {
-    const block = blocksOf(page).find((each) => each.name === name && each.language === language);
+    const block = programsOf(page).find((each) => each.name === name && each.language === language);
     if (block === undefined) throw new Error(`${page} has no block "${name}" in ${language}`);
     return block.source
       .replaceAll(":9090", `:${this.#port}`)

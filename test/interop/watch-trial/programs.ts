@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { installPythonClient } from "../../kit/python.ts";
 import { goBinaryOf } from "../../repo/docs/go-programs.ts";
-import { blocksOf } from "../../repo/docs/manual.ts";
+import { programsOf } from "../../repo/docs/examples.ts";
 import type { PrepareDriver } from "../client-trial/drivers.ts";
 import { buildGoProgram } from "../go-kit.ts";
 
@@ -23,7 +23,7 @@ export const WATCHING_DRIVERS: Readonly<Record<Language, PrepareDriver>> = {
 /** Returns the command that runs the manual's mailer against a node. */
 export async function prepareMailer(language: Language, url: string): Promise<Command> {
   const fence = { Node: "js", Python: "python", Go: "go" }[language];
-  const block = blocksOf("docs/reference/clients.md").find(
+  const block = programsOf("docs/reference/clients.md").find(
     (block) => block.name === "tour" && block.language === fence,
   );
   if (block === undefined) throw new Error(`the manual has no mailer in ${language}`);

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
-import { blocksOf } from "../../repo/docs/manual.ts";
+import { programsOf } from "../../repo/docs/examples.ts";
 import { Cluster } from "../processes.ts";
 import { bundle, launchChromium, openPage, servePages, testInBrowser } from "./chromium.ts";
 import type { Protocol } from "./pages/connect-web.ts";
@@ -11,7 +11,7 @@ declare function run(...given: unknown[]): Promise<unknown>;
 
 /** The page in docs/reference/protocol.md. */
 function documented(): string {
-  const html = blocksOf("docs/reference/protocol.md").find(({ name }) => name === "page")?.source;
+  const html = programsOf("docs/reference/protocol.md").find(({ name }) => name === "page")?.source;
   if (html === undefined) throw new Error("docs/reference/protocol.md has no page");
   return html;
 }

@@ -1,8 +1,9 @@
-// The rule: a program has the comment `<!-- name -->` above it, and a test of this folder is declared for it.
+// The rule: a program is in examples/ or has the comment `<!-- name -->` above it, and a test of this folder is declared for it.
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
+import { programsOf } from "./examples.ts";
 import { blocksOf, type CodeBlock, PAGES, ROOT } from "./manual.ts";
 
 /** Commands, output and settings. commands.test.ts checks each call of `hedgerow` in `sh`. All other blocks are programs. */
@@ -57,7 +58,7 @@ function untested(blocks: readonly CodeBlock[], tests: readonly string[]): strin
 }
 
 test("a test runs each program of the manual", async () => {
-  const blocks = PAGES.flatMap((page) => blocksOf(page));
+  const blocks = PAGES.flatMap(programsOf);
   expect(blocks.length).toBeGreaterThan(50);
   expect(untested(blocks, await declaredTests())).toEqual([]);
   expect(Object.values(OTHER_TESTS).filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);

@@ -1,7 +1,8 @@
 // Each program of the manual passes its language's checker. The controls are wrong programs in the same run.
 import { expect, test } from "bun:test";
 import { mypyProblems, type Programs, tscProblems, vetProblems } from "./checkers.ts";
-import { blocksOf, type CodeBlock, PAGES } from "./manual.ts";
+import { programsOf } from "./examples.ts";
+import { type CodeBlock, PAGES } from "./manual.ts";
 
 /** The first test may install Python's packages, or analyze Go's standard library. */
 const TIMEOUT_MS = 600_000;
@@ -11,7 +12,7 @@ const needsPackages = ({ page, name }: CodeBlock): boolean =>
   page === "docs/guide/frameworks.md" || // frameworks/checkers.test.ts
   (page === "docs/reference/protocol.md" && name === "grpc"); // test/interop/go.test.ts
 
-const BLOCKS = PAGES.flatMap((page) => blocksOf(page)).filter(
+const BLOCKS = PAGES.flatMap((page) => programsOf(page)).filter(
   (block) => block.name !== "fragment" && !needsPackages(block),
 );
 

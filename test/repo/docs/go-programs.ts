@@ -2,7 +2,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { $ } from "bun";
-import { blocksOf, type CodeBlock, PAGES, ROOT } from "./manual.ts";
+import { programsOf } from "./examples.ts";
+import { type CodeBlock, PAGES, ROOT } from "./manual.ts";
 
 /** Stays between runs: Go then links only the programs that have changed. */
 const FOLDER = join(ROOT, "node_modules/.cache/manual-go");
@@ -29,7 +30,7 @@ func withTestPorts(text string) string {
 const packageOf = ({ page, name }: CodeBlock): string => `${page}-${name}`.replace(/\W+/g, "-");
 
 async function buildAll(): Promise<void> {
-  const programs = PAGES.flatMap((page) => blocksOf(page)).filter(
+  const programs = PAGES.flatMap((page) => programsOf(page)).filter(
     ({ language, name, source }) =>
       language === "go" &&
       name !== null &&

@@ -4,7 +4,7 @@ import { connect } from "../../../src/client/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { blocksOf } from "./manual.ts";
+import { programsOf } from "./examples.ts";
 import { serveFlags } from "./serve-flags.ts";
 import { type ProgramTest, type StartOptions, testProgram } from "./test-program.ts";
 
@@ -29,7 +29,9 @@ test.each([
   ["js", 25],
   ["go", 45],
 ])("the game in %s has at most %d lines, and names no token, fence or version", (language, max) => {
-  const game = blocksOf(PAGE).find((block) => block.name === "game" && block.language === language);
+  const game = programsOf(PAGE).find(
+    (block) => block.name === "game" && block.language === language,
+  );
   expect(game?.source.trimEnd().split("\n").length).toBeLessThanOrEqual(max);
   expect(game?.source).not.toMatch(/token|fence|version/i);
 });

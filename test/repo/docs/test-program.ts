@@ -12,7 +12,8 @@ import { installPythonClient, PYTHON_TOOL } from "../../kit/python.ts";
 import { start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 import { goBinaryOf } from "./go-programs.ts";
-import { blocksOf, type CodeBlock, ROOT } from "./manual.ts";
+import { programsOf } from "./examples.ts";
+import { type CodeBlock, ROOT } from "./manual.ts";
 
 /** The first test may install Python's packages, or compile Go's standard library. */
 const TIMEOUT_MS = 300_000;
@@ -128,7 +129,7 @@ export class ProgramTest {
 
   #blockNamed(name: string | undefined): CodeBlock {
     if (name === undefined) return this.block;
-    const named = blocksOf(this.block.page).filter((block) => block.name === name);
+    const named = programsOf(this.block.page).filter((block) => block.name === name);
     const found = named.find(({ language }) => language === this.language) ?? named[0];
     if (found === undefined) throw new Error(`${this.block.page} has no program ${name}`);
     return found;
@@ -191,7 +192,7 @@ async function makeProject(): Promise<string> {
   return folder;
 }
 
-/** Declares one test for each block of `page` that has the comment `<!-- name -->` above it, or for that in `language`. */
+/** Declares one test for each program of `page` with this name, or for that in `language`. */
 export function testProgram(
   page: string,
   name: string,
@@ -199,7 +200,7 @@ export function testProgram(
   body: (program: ProgramTest) => Promise<void>,
   language?: string,
 ): void {
-  const blocks = blocksOf(page).filter(
+  const blocks = programsOf(page).filter(
     (block) => block.name === name && block.language === (language ?? block.language),
   );
   if (blocks.length === 0) throw new Error(`${page} has no program ${name}`);

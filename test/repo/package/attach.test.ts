@@ -5,7 +5,8 @@ import { connect, textOf } from "../../../src/client/node.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { blocksOf, ROOT } from "../docs/manual.ts";
+import { programsOf } from "../docs/examples.ts";
+import { ROOT } from "../docs/manual.ts";
 
 // `attach` on Node, Deno and Bun, with the package's generated files.
 
@@ -43,7 +44,7 @@ async function serveProgram(
 test.each(RUNTIMES)(
   "on $name a recipe of the library runs with only its first lines changed, and ends when it closes",
   async ({ command }) => {
-    const recipe = blocksOf("docs/guide/owners.md").find(
+    const recipe = programsOf("docs/guide/owners.md").find(
       ({ name, language }) => name === "watchers" && language === "ts",
     );
     const { url, start } = await serveProgram(command, (url) =>

@@ -1,0 +1,12 @@
+module examples
+
+go 1.24.0
+
+replace hedgerow => ../clients/go
+
+require hedgerow v0.0.0-00010101000000-000000000000
+
+require (
+	connectrpc.com/connect v1.19.1 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
+)

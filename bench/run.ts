@@ -1,61 +1,61 @@
 // `bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json] [--picture FILE]`.
 // Without a name, lists all benchmarks. A case runs if its title contains each TEXT, or one of its alternatives: `put|get`.
 import { parseArgs } from "node:util";
-import { type Benchmark, type Case, type CaseResult, runCase } from "./harness.ts";
-import { machine, machineLine, table } from "./report.ts";
+import { type Benchmark, type Case, type CaseResult, runCase } from "./harness/harness.ts";
+import { machine, machineLine, table } from "./harness/report.ts";
 
 type Benchmarks = Readonly<Record<string, () => Promise<{ benchmark: Benchmark }>>>;
 
 /** Loaded when needed, since a machine may lack the programs of some benchmarks. */
 const BENCHMARKS: Benchmarks = {
-  rpc: () => import("./rpc.ts"),
-  put: () => import("./put.ts"),
-  get: () => import("./get.ts"),
-  client: () => import("./client.ts"),
-  expiry: () => import("./expiry.ts"),
-  prefix: () => import("./prefix.ts"),
-  send: () => import("./send.ts"),
-  broadcast: () => import("./broadcast.ts"),
-  stream: () => import("./stream.ts"),
-  lock: () => import("./lock.ts"),
-  failover: () => import("./failover/failover.ts"),
-  owners: () => import("./owners.ts"),
-  schedule: () => import("./schedule.ts"),
-  "write-lock": () => import("./write-lock.ts"),
-  "sqlite-log": () => import("./sqlite-log.ts"),
-  semaphore: () => import("./semaphore.ts"),
-  gossip: () => import("./gossip.ts"),
-  many: () => import("./many.ts"),
-  shard: () => import("./shard.ts"),
-  route: () => import("./route.ts"),
-  attach: () => import("./attach.ts"),
-  spill: () => import("./spill.ts"),
-  start: () => import("./start.ts"),
+  rpc: () => import("./cases/rpc.ts"),
+  put: () => import("./cases/put.ts"),
+  get: () => import("./cases/get.ts"),
+  client: () => import("./cases/client/client.ts"),
+  expiry: () => import("./cases/expiry.ts"),
+  prefix: () => import("./cases/prefix.ts"),
+  send: () => import("./cases/send.ts"),
+  broadcast: () => import("./cases/broadcast.ts"),
+  stream: () => import("./cases/stream.ts"),
+  lock: () => import("./cases/lock.ts"),
+  failover: () => import("./cases/failover/failover.ts"),
+  owners: () => import("./cases/owners.ts"),
+  schedule: () => import("./cases/schedule.ts"),
+  "write-lock": () => import("./cases/write-lock.ts"),
+  "sqlite-log": () => import("./cases/sqlite-log.ts"),
+  semaphore: () => import("./cases/semaphore.ts"),
+  gossip: () => import("./cases/gossip.ts"),
+  many: () => import("./cases/many.ts"),
+  shard: () => import("./cases/shard.ts"),
+  route: () => import("./cases/route.ts"),
+  attach: () => import("./cases/attach/attach.ts"),
+  spill: () => import("./cases/spill.ts"),
+  start: () => import("./cases/start.ts"),
 };
 
 /** For `--store spanner`. These benchmarks start emulators. */
 const ON_SPANNER: Benchmarks = {
-  put: () => import("./spanner/put.ts"),
-  get: () => import("./spanner/get.ts"),
-  failover: () => import("./spanner/failover.ts"),
+  put: () => import("./cases/spanner/put.ts"),
+  get: () => import("./cases/spanner/get.ts"),
+  failover: () => import("./cases/spanner/failover.ts"),
 };
 
 /** For `--store postgres`. These benchmarks start servers. */
 const ON_POSTGRES: Benchmarks = {
-  put: () => import("./postgres/put.ts"),
-  get: () => import("./postgres/get.ts"),
-  client: () => import("./postgres/client.ts"),
-  expiry: () => import("./postgres/expiry.ts"),
-  prefix: () => import("./postgres/prefix.ts"),
-  failover: () => import("./postgres/failover.ts"),
-  transfer: () => import("./postgres/transfer.ts"),
-  "postgres-log": () => import("./postgres/log.ts"),
-  history: () => import("./postgres/history.ts"),
-  lock: () => import("./postgres/lock.ts"),
-  semaphore: () => import("./postgres/semaphore.ts"),
-  owners: () => import("./postgres/owners.ts"),
-  schedule: () => import("./postgres/schedule.ts"),
-  states: () => import("./postgres/states.ts"),
+  put: () => import("./cases/postgres/put.ts"),
+  get: () => import("./cases/postgres/get.ts"),
+  client: () => import("./cases/postgres/client.ts"),
+  expiry: () => import("./cases/postgres/expiry.ts"),
+  prefix: () => import("./cases/postgres/prefix.ts"),
+  failover: () => import("./cases/postgres/failover.ts"),
+  transfer: () => import("./cases/postgres/transfer.ts"),
+  "postgres-log": () => import("./cases/postgres/log.ts"),
+  history: () => import("./cases/postgres/history.ts"),
+  lock: () => import("./cases/postgres/lock.ts"),
+  semaphore: () => import("./cases/postgres/semaphore.ts"),
+  owners: () => import("./cases/postgres/owners.ts"),
+  schedule: () => import("./cases/postgres/schedule.ts"),
+  states: () => import("./cases/postgres/states.ts"),
 };
 
 const STORES: Readonly<Record<string, Benchmarks>> = {

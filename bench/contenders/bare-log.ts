@@ -3,10 +3,10 @@ import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { serve } from "../../src/rpc/port.ts";
-import { keysFor, VALUE } from "../keys.ts";
-import { roleServer, type Server } from "../pair.ts";
-import { removeFolder, scratchFolder } from "../processes.ts";
-import { playRole } from "../roles.ts";
+import { keysFor, VALUE } from "../harness/keys.ts";
+import { roleServer, type Server } from "../harness/pair.ts";
+import { removeFolder, scratchFolder } from "../harness/processes.ts";
+import { playRole } from "../harness/roles.ts";
 import { peersFrom, servePeers } from "./peers.ts";
 
 /** A server whose log file is deleted at its end. */

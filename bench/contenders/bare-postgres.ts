@@ -6,9 +6,9 @@ import { selectVersions } from "../../src/store/postgres/keys/log.ts";
 import { schemaScript } from "../../src/store/postgres/schema/ddl.ts";
 import { keyHash, TIMELINE } from "../../src/store/postgres/sql.ts";
 import { qualifyTables } from "../../src/store/postgres/schema/tables.ts";
-import { fill, keysFor, VALUE } from "../keys.ts";
-import type { Call } from "../load.ts";
-import { playRole } from "../roles.ts";
+import { fill, keysFor, VALUE } from "../harness/keys.ts";
+import type { Call } from "../harness/load.ts";
+import { playRole } from "../harness/roles.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 const LOCK = "lock";

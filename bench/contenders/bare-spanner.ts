@@ -4,9 +4,9 @@ import type { protos } from "@google-cloud/spanner-api";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { serve } from "../../src/rpc/port.ts";
 import { dataClient } from "../../test/kit/spanner/database.ts";
-import { keysFor, VALUE } from "../keys.ts";
-import type { Call } from "../load.ts";
-import { type Info, playRole } from "../roles.ts";
+import { keysFor, VALUE } from "../harness/keys.ts";
+import type { Call } from "../harness/load.ts";
+import { type Info, playRole } from "../harness/roles.ts";
 import { servePeers } from "./peers.ts";
 
 type Value = protos.google.protobuf.IValue;

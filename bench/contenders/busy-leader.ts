@@ -1,6 +1,6 @@
 // A node that leads and always writes: `busy-leader.ts FILE CALLERS`. Each caller has one put in progress.
 import { Hedgerow } from "../../src/index.ts";
-import { keyOf, VALUE } from "../keys.ts";
+import { keyOf, VALUE } from "../harness/keys.ts";
 import { freePort } from "../../test/kit/ports.ts";
 
 const [path, callers] = process.argv.slice(2);

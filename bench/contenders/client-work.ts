@@ -1,7 +1,7 @@
 // The kinds of work of `bench client`, and their measurement. on-go/work.go has the same, and on_python.py most of them.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Sample } from "../harness.ts";
-import { Histogram } from "../histogram.ts";
+import type { Sample } from "../harness/harness.ts";
+import { Histogram } from "../harness/histogram.ts";
 
 export type WorkName =
   | "put"

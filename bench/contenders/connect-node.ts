@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { createClient } from "@connectrpc/connect";
 import { connectNodeAdapter, createConnectTransport } from "@connectrpc/connect-node";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 
 async function serveConnect(): Promise<number> {
   const adapter = connectNodeAdapter({

@@ -1,8 +1,14 @@
 // Envoy with a hash of the key, like a gateway before a sharded application.
 import { join } from "node:path";
-import { NotHere } from "../harness.ts";
-import type { Server } from "../pair.ts";
-import { accepts, endProcess, removeFolder, scratchFolder, startProgram } from "../processes.ts";
+import { NotHere } from "../harness/harness.ts";
+import type { Server } from "../harness/pair.ts";
+import {
+  accepts,
+  endProcess,
+  removeFolder,
+  scratchFolder,
+  startProgram,
+} from "../harness/processes.ts";
 import { freePort } from "../../test/kit/ports.ts";
 
 const TYPES = "type.googleapis.com/envoy.extensions.filters";

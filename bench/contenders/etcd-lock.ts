@@ -1,7 +1,7 @@
 // etcd's lock service over its gRPC API. It queues the waiters, and informs the next one by a watch.
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
-import { handOver, type Take } from "../hand-over.ts";
-import { playRole } from "../roles.ts";
+import { handOver, type Take } from "../harness/hand-over.ts";
+import { playRole } from "../harness/roles.ts";
 import { connectGrpcClient } from "./grpc-client.ts";
 
 const LEASE_SECONDS = 3600;

@@ -1,17 +1,17 @@
 // One node of Debian's etcd over its gRPC API. The client does not decode replies, which favors etcd.
 import { create, toBinary } from "@bufbuild/protobuf";
 import { AppendRequestSchema, DeliverRequestSchema } from "../../src/gen/hedgerow/v1/peer_pb.ts";
-import { fill, keysFor, VALUE } from "../keys.ts";
-import type { Server } from "../pair.ts";
+import { fill, keysFor, VALUE } from "../harness/keys.ts";
+import type { Server } from "../harness/pair.ts";
 import {
   endProcess,
   removeFolder,
   requireProgram,
   scratchFolder,
   startProgram,
-} from "../processes.ts";
+} from "../harness/processes.ts";
 import { freePort } from "../../test/kit/ports.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 import { connectGrpcClient } from "./grpc-client.ts";
 
 export async function startEtcd(): Promise<Server> {

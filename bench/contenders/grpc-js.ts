@@ -14,7 +14,7 @@ import {
   type DeliverResponse,
   DeliverResponseSchema,
 } from "../../src/gen/hedgerow/v1/peer_pb.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 
 const PATH = "/hedgerow.v1.PeerService/Deliver";
 

@@ -1,6 +1,6 @@
 // A Hedgerow permit. Two nodes acquire it in turn, and a third one leads.
-import { handOver } from "../hand-over.ts";
-import { playRole } from "../roles.ts";
+import { handOver } from "../harness/hand-over.ts";
+import { playRole } from "../harness/roles.ts";
 import { joined } from "./node.ts";
 
 if (import.meta.main) {

@@ -1,12 +1,12 @@
 // Complete Hedgerow nodes, started by the library: a leader, the calling node, and sometimes another member.
 import { join } from "node:path";
 import { Hedgerow, type HedgerowNode } from "../../src/index.ts";
-import { fill, keysFor, VALUE } from "../keys.ts";
-import type { Call } from "../load.ts";
-import { roleServer, type Server } from "../pair.ts";
-import { removeFolder, scratchFolder, waitUntil } from "../processes.ts";
+import { fill, keysFor, VALUE } from "../harness/keys.ts";
+import type { Call } from "../harness/load.ts";
+import { roleServer, type Server } from "../harness/pair.ts";
+import { removeFolder, scratchFolder, waitUntil } from "../harness/processes.ts";
 import { freePort } from "../../test/kit/ports.ts";
-import { type Info, playRole } from "../roles.ts";
+import { type Info, playRole } from "../harness/roles.ts";
 
 const JOIN_DEADLINE_MS = 15_000;
 

@@ -9,9 +9,9 @@ import { connectPeers } from "../../src/peers/peer-clients.ts";
 import { type PeerRoute, type Peers, type StreamRoute, serve } from "../../src/rpc/port.ts";
 import type { TlsMaterial } from "../../src/tls/tls.ts";
 import { systemClock, systemRuntime } from "../../src/runtime/system.ts";
-import { keyOf, VALUE } from "../keys.ts";
-import { closedLoop } from "../load.ts";
-import { type Info, playRole } from "../roles.ts";
+import { keyOf, VALUE } from "../harness/keys.ts";
+import { closedLoop } from "../harness/load.ts";
+import { type Info, playRole } from "../harness/roles.ts";
 
 const HOUR_MS = 3_600_000;
 const LABEL = "locktable/bench";

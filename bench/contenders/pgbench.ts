@@ -7,10 +7,10 @@ import { MICROS } from "../../src/store/postgres/sql.ts";
 import { qualifyTables } from "../../src/store/postgres/schema/tables.ts";
 import { releasedTables } from "../../test/kit/postgres/released-tables.ts";
 import { findPostgres } from "../../test/kit/postgres/server.ts";
-import type { Contender } from "../harness.ts";
-import { Histogram } from "../histogram.ts";
-import { VALUE } from "../keys.ts";
-import { startPostgres } from "../postgres/server.ts";
+import type { Contender } from "../harness/harness.ts";
+import { Histogram } from "../harness/histogram.ts";
+import { VALUE } from "../harness/keys.ts";
+import { startPostgres } from "../cases/postgres/server.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 const LOG = "pgbench_log";

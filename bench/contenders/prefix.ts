@@ -3,10 +3,10 @@ import type { HedgerowNode } from "../../src/index.ts";
 import { systemRuntime } from "../../src/runtime/system.ts";
 import { openStore } from "../../src/store/open.ts";
 import type { LogStore } from "../../src/store/ports.ts";
-import type { Case, Contender, Sample } from "../harness.ts";
-import { Histogram } from "../histogram.ts";
-import { VALUE } from "../keys.ts";
-import { atMost } from "../targets.ts";
+import type { Case, Contender, Sample } from "../harness/harness.ts";
+import { Histogram } from "../harness/histogram.ts";
+import { VALUE } from "../harness/keys.ts";
+import { atMost } from "../harness/targets.ts";
 import { joined, type NodeStore, startNodes } from "./node.ts";
 
 const OURS = "ours";

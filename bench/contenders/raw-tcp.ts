@@ -1,7 +1,7 @@
 // The physical limit of a call between two processes: frames with a length and a call number on one TCP connection,
 // many in progress at once. Frames of one event loop turn share a write, unless `apart` is set.
-import type { Call } from "../load.ts";
-import { playRole } from "../roles.ts";
+import type { Call } from "../harness/load.ts";
+import { playRole } from "../harness/roles.ts";
 import { FrameReader, FrameWriter, frameOf } from "./frames.ts";
 
 interface Connection {

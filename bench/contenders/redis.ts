@@ -1,7 +1,7 @@
 // One Redis node with Bun's own client. Redis syncs every write before it responds.
 import { RedisClient } from "bun";
-import { fill, keysFor, VALUE } from "../keys.ts";
-import type { Server } from "../pair.ts";
+import { fill, keysFor, VALUE } from "../harness/keys.ts";
+import type { Server } from "../harness/pair.ts";
 import {
   accepts,
   endProcess,
@@ -9,9 +9,9 @@ import {
   requireProgram,
   scratchFolder,
   startProgram,
-} from "../processes.ts";
+} from "../harness/processes.ts";
 import { freePort } from "../../test/kit/ports.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 
 export async function startRedis(): Promise<Server> {
   requireProgram("redis-server", "redis-server");

@@ -10,7 +10,7 @@ import {
   words,
 } from "../../src/router/http2/frames.ts";
 import { encodeFields, type Fields } from "../../src/router/http2/hpack.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 
 const EMPTY = Buffer.alloc(0);
 const BODY = Buffer.alloc(64, "x");

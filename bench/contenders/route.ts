@@ -6,9 +6,9 @@ import { Router } from "../../src/router/router.ts";
 import { connectPeers } from "../../src/peers/peer-clients.ts";
 import { systemRuntime } from "../../src/runtime/system.ts";
 import { MemoryDatabase } from "../../test/kit/memory-store/database.ts";
-import { waitUntil } from "../processes.ts";
+import { waitUntil } from "../harness/processes.ts";
 import { freePort } from "../../test/kit/ports.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 
 const SHARDS = 251;
 const HEADERS = "content-type: application/json\r\ncontent-length: 64\r\n";

@@ -4,7 +4,7 @@ import { heapStats } from "bun:jsc";
 import { maglev, multiprobe, rendezvous, ring, ringHash } from "../../src/hashing/algorithms.ts";
 import type { ShardNode } from "../../src/hashing/node.ts";
 import type { Sharder } from "../../src/hashing/sharder.ts";
-import { keyOf } from "../keys.ts";
+import { keyOf } from "../harness/keys.ts";
 import {
   type PlainNode,
   type PlainSharder,

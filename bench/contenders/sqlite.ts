@@ -1,10 +1,10 @@
 // The limit for a read: SQLite's point query for the newest version of a key, in the calling process.
 import { Database } from "bun:sqlite";
 import { join } from "node:path";
-import { fill, keysFor, VALUE } from "../keys.ts";
-import type { Server } from "../pair.ts";
-import { removeFolder, scratchFolder } from "../processes.ts";
-import { playRole } from "../roles.ts";
+import { fill, keysFor, VALUE } from "../harness/keys.ts";
+import type { Server } from "../harness/pair.ts";
+import { removeFolder, scratchFolder } from "../harness/processes.ts";
+import { playRole } from "../harness/roles.ts";
 
 export async function sqliteFolder(): Promise<Server> {
   const folder = await scratchFolder();

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { createClient } from "@connectrpc/connect";
 import { connectNodeAdapter, createConnectTransport } from "@connectrpc/connect-node";
 import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 import { endless, streamLoad } from "./stream-load.ts";
 
 type Part =

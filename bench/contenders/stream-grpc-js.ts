@@ -15,7 +15,7 @@ import {
   type StreamToLeaderResponse,
   StreamToLeaderResponseSchema,
 } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 import { endless, streamLoad } from "./stream-load.ts";
 
 const PATH = "/hedgerow.v1.HedgerowService/StreamToLeader";

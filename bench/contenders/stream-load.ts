@@ -1,6 +1,6 @@
-// The load of all contenders in bench/stream.ts: messages in one direction, as fast as the other side reads.
-import type { Load, LoadOptions } from "../load.ts";
-import type { Info } from "../roles.ts";
+// The load of all contenders in bench/cases/stream.ts: messages in one direction, as fast as the other side reads.
+import type { Load, LoadOptions } from "../harness/load.ts";
+import type { Info } from "../harness/roles.ts";
 
 /** A connection that can open streams. */
 export interface StreamClient {

@@ -1,7 +1,7 @@
 // Hedgerow's own streams between nodes, with and without TLS.
 import { StreamOpeningSchema } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { type StreamKind, serveStream } from "../../src/rpc/port.ts";
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 import { peersFrom, servePeers } from "./peers.ts";
 import { endless, streamLoad } from "./stream-load.ts";
 

@@ -1,6 +1,6 @@
 // The limit of a stream between two processes: frames with a length on one TCP connection, in writes of 64 KiB or more.
 // The reader copies each message. With and without TLS.
-import { playRole } from "../roles.ts";
+import { playRole } from "../harness/roles.ts";
 import { FrameReader, frameOf } from "./frames.ts";
 import { makeTls } from "./peers.ts";
 

@@ -1,7 +1,7 @@
 // The work of `bench client` on a topic, and its measurement. topics-on-go/main.go has the same.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Sample } from "../harness.ts";
-import { Histogram } from "../histogram.ts";
+import type { Sample } from "../harness/harness.ts";
+import { Histogram } from "../harness/histogram.ts";
 import { check } from "./client-work.ts";
 
 /** The one argument of each language's driver, as JSON. */

@@ -1,8 +1,8 @@
 // Counts the calls of an idle attached service in each language. All clusters run side by side.
 // test/simulation/attach-idle.test.ts counts the node's queries, which vary too much in real time.
 import { expect, test } from "bun:test";
-import { repository } from "../../bench/processes.ts";
-import { SERVICES } from "../../bench/services.ts";
+import { repository } from "../../bench/harness/processes.ts";
+import { SERVICES } from "../../bench/cases/attach/services.ts";
 import { attach, silentLogger } from "../../src/client/node.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";

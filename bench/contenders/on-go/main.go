@@ -1,4 +1,4 @@
-// The driver of `bench client` for Go: `PROGRAM JOB`. bench/client-drivers.ts has the protocol.
+// The driver of `bench client` for Go: `PROGRAM JOB`. bench/cases/client/client-drivers.ts has the protocol.
 package main
 
 import (

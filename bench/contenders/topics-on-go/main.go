@@ -1,4 +1,4 @@
-// The driver of the topics of `bench client` for Go: `PROGRAM JOB`. bench/client-drivers.ts has the protocol, and
+// The driver of the topics of `bench client` for Go: `PROGRAM JOB`. bench/cases/client/client-drivers.ts has the protocol, and
 // ../topic-work.ts explains the work. It has its own module, since the gate compiles on-go, and older releases lack topics.
 package main
 

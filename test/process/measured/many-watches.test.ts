@@ -1,6 +1,6 @@
 // One client of each language with 20,000 watches of distinct keys, on PostgreSQL: watch-load/DRIVER.md.
 import { describe, expect } from "bun:test";
-import { processorTimeUs } from "../../../bench/processes.ts";
+import { processorTimeUs } from "../../../bench/harness/processes.ts";
 import { connect, silentLogger } from "../../../src/client/node.ts";
 import { preparedDrivers } from "../../interop/client-trial/prepared-drivers.ts";
 import { atEnd } from "../../kit/at-end.ts";

@@ -1,14 +1,14 @@
 // Three nodes with Python services, on PostgreSQL with many sleeping alarms. `bench states` has the cost and delay of alarms.
 import { expect } from "bun:test";
-import { afterPause } from "../../../bench/client-cluster.ts";
-import { peakMemoryMb } from "../../../bench/processes.ts";
+import { afterPause } from "../../../bench/cases/client/client-cluster.ts";
+import { peakMemoryMb } from "../../../bench/harness/processes.ts";
 import {
   forEachConcurrently,
   GAMES,
   quantileOf,
   scaled,
   StateCluster,
-} from "../../../bench/state-cluster.ts";
+} from "../../../bench/cases/postgres/state-cluster.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { expectWithin, Inconclusive, realTimeTests, Stopwatch } from "../../kit/real-time.ts";

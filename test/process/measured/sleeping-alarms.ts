@@ -1,6 +1,6 @@
 // Fills a PostgreSQL database with games whose alarms sleep for a day or two. Steps would take half an hour for a million.
 import { expect } from "bun:test";
-import { GAMES, SHARDS } from "../../../bench/state-cluster.ts";
+import { GAMES, SHARDS } from "../../../bench/cases/postgres/state-cluster.ts";
 import { Hedgerow, keyState, silentLogger } from "../../../src/index.ts";
 import { TRIM_PROGRESS_KEY } from "../../../src/keys/expiry/trim-progress.ts";
 import { memoryNetwork } from "../../../src/peers/memory-network.ts";

@@ -1,8 +1,8 @@
 // The gate compiles neither driver of the benchmark of topics, and has no NATS.
 import { expect, test } from "bun:test";
-import { benchmark } from "../../../bench/client.ts";
-import { type Case, runCase } from "../../../bench/harness.ts";
-import { table } from "../../../bench/report.ts";
+import { benchmark } from "../../../bench/cases/client/client.ts";
+import { type Case, runCase } from "../../../bench/harness/harness.ts";
+import { table } from "../../../bench/harness/report.ts";
 
 /** The first run compiles the clients of NATS and Redis. */
 const BUILD_MS = 600_000;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { benchmark } from "../../../bench/client.ts";
-import { type CaseResult, NotHere, runCase } from "../../../bench/harness.ts";
+import { benchmark } from "../../../bench/cases/client/client.ts";
+import { type CaseResult, NotHere, runCase } from "../../../bench/harness/harness.ts";
 
 const read = (path: string): Promise<string> =>
   Bun.file(join(import.meta.dir, "../../..", path)).text();

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { type Contender, NotHere, runCase } from "../../../bench/harness.ts";
-import { Histogram } from "../../../bench/histogram.ts";
-import { closedLoop } from "../../../bench/load.ts";
-import { table } from "../../../bench/report.ts";
-import { alwaysAtMost, atLeastOf, atMostAbove } from "../../../bench/targets.ts";
+import { type Contender, NotHere, runCase } from "../../../bench/harness/harness.ts";
+import { Histogram } from "../../../bench/harness/histogram.ts";
+import { closedLoop } from "../../../bench/harness/load.ts";
+import { table } from "../../../bench/harness/report.ts";
+import { alwaysAtMost, atLeastOf, atMostAbove } from "../../../bench/harness/targets.ts";
 
 /** A contender that returns these values in turn, and adds its name to `asked` at each measurement. */
 function scripted(name: string, role: Contender["role"], values: number[], asked: string[] = []) {

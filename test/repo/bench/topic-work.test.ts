@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { prepareTopicWork, type TopicJob } from "../../../bench/contenders/topic-work.ts";
-import type { Sample } from "../../../bench/harness.ts";
+import type { Sample } from "../../../bench/harness/harness.ts";
 
 interface Subscriber {
   readonly onData: (data: Uint8Array) => void;

@@ -1,4 +1,4 @@
-// The service of `bench attach` in Go. bench/services.ts has its arguments.
+// The service of `bench attach` in Go. bench/cases/attach/services.ts has its arguments.
 package main
 
 import (

@@ -1,0 +1,284 @@
+import { join } from "node:path";
+import type { Subprocess } from "bun";
+import { RELEASE_91C23CB3 } from "../../../test/kit/released.ts";
+import { leaderOf, startMembers, type StartStore } from "./client-cluster.ts";
+import {
+  type BuildDriver,
+  buildBinary,
+  buildEtcd,
+  buildGoDriver,
+  buildNodeDriver,
+  buildRelease,
+  pythonDriver,
+  startDriver,
+} from "./client-drivers.ts";
+import { type ClientFigure, figuresTable } from "./client-figures.ts";
+import { clientPicture } from "./client-picture.ts";
+import { topicCases } from "./client-topics.ts";
+import type { Job, WorkName } from "../../contenders/client-work.ts";
+import { newFile } from "../../contenders/node.ts";
+import type { Member } from "../failover/cluster.ts";
+import { etcdMembers, hedgerowMembers } from "../failover/members.ts";
+import type {
+  Benchmark,
+  Case,
+  CaseResult,
+  Contender,
+  Metric,
+  Running,
+  Target,
+} from "../../harness/harness.ts";
+import { THROUGHPUT } from "../../harness/pair.ts";
+import { peakMemoryMb, removeFolder, repository, scratchFolder } from "../../harness/processes.ts";
+import { atLeastOf, atMostTimes } from "../../harness/targets.ts";
+
+type Load = Pick<Job, "work" | "callers" | "watchers">;
+
+interface Language {
+  readonly name: string;
+  readonly build: BuildDriver;
+  readonly warmUpSeconds: number;
+  readonly loads: readonly Load[];
+  /** Minimum ratios to etcd's rate, by the load's title. Absent if the driver has no client of etcd. */
+  readonly ofEtcd?: Readonly<Record<string, number>>;
+}
+
+const OURS = "ours";
+const OURS_WITH_64 = "ours, 64 callers";
+const UNSHARED = "ours, no shared requests";
+const ETCD = "etcd";
+const RELEASED = RELEASE_91C23CB3.name;
+const GENERATED = "generated";
+const CPU: Metric = { key: "cpuUs", title: "client CPU µs", digits: 0 };
+const MEMORY: readonly Metric[] = [
+  { key: "clientMb", title: "client peak MB", digits: 0, isPeak: true },
+  { key: "followerMb", title: "follower peak MB", digits: 0, isPeak: true },
+];
+
+const CALLS: readonly WorkName[] = [
+  "put",
+  "get",
+  "new key",
+  "transaction",
+  "new lock",
+  "used lock",
+];
+/** Small calls beside slow ones. These are compared with the same client without shared requests. */
+const MIXED_CALLS: readonly WorkName[] = ["beside waits", "beside 2 MiB"];
+const CALL_LOADS: readonly Load[] = [
+  ...[...CALLS, ...MIXED_CALLS].flatMap((work) =>
+    [1, 64].map((callers) => ({ work, callers, watchers: 0 })),
+  ),
+  { work: "put", callers: 640, watchers: 0 },
+];
+const ALL_LOADS: readonly Load[] = [
+  ...CALL_LOADS,
+  { work: "watch", callers: 1, watchers: 1 },
+  { work: "watch", callers: 1, watchers: 200 },
+  { work: "hand-over", callers: 1, watchers: 0 },
+];
+
+/** One call after each pause of 100 ms, at nodes that have not compiled their code yet. */
+const SELDOM_CALLS: readonly WorkName[] = ["seldom put", "seldom get", "seldom lock"];
+const LOADS_BESIDE_ETCD: readonly Load[] = [
+  ...ALL_LOADS,
+  { work: "watch by clients", callers: 1, watchers: 200 },
+  ...SELDOM_CALLS.map((work) => ({ work, callers: 1, watchers: 0 })),
+];
+
+const WATCHES_OF_ETCD = { "watch, 1 watcher": 0.7, "watch, 200 watchers": 1.1 };
+const LANGUAGES: readonly Language[] = [
+  {
+    name: "Go",
+    build: buildGoDriver,
+    warmUpSeconds: 2,
+    loads: LOADS_BESIDE_ETCD,
+    ofEtcd: {
+      "put, 1 caller": 1,
+      "get, 1 caller": 1,
+      "new lock, 1 caller": 1,
+      "used lock, 1 caller": 1,
+      "put, 64 callers": 1.5,
+      "get, 64 callers": 1.5,
+      "new key, 64 callers": 1,
+      "transaction, 64 callers": 1.2,
+      "new lock, 64 callers": 1.3,
+      "used lock, 64 callers": 0.9,
+      ...WATCHES_OF_ETCD,
+    },
+  },
+  {
+    name: "Node",
+    build: buildNodeDriver,
+    warmUpSeconds: 4, // Node compiles for that long
+    loads: LOADS_BESIDE_ETCD,
+    ofEtcd: {
+      "put, 64 callers": 2,
+      "get, 64 callers": 2.5,
+      "transaction, 64 callers": 1.8,
+      "new lock, 64 callers": 2.5,
+      "used lock, 64 callers": 2.5,
+      ...WATCHES_OF_ETCD,
+    },
+  },
+  {
+    name: "Python with asyncio",
+    build: pythonDriver("asyncio"),
+    warmUpSeconds: 2,
+    loads: ALL_LOADS,
+  },
+  {
+    name: "Python with threads",
+    build: pythonDriver("threads"),
+    warmUpSeconds: 2,
+    loads: CALL_LOADS,
+  },
+];
+
+/** Whether a pause sets the rate of the work. Only its delay is then measured. */
+function isPaced(work: WorkName): boolean {
+  return work === "hand-over" || SELDOM_CALLS.includes(work);
+}
+
+function titleOf({ work, callers, watchers }: Load): string {
+  if (isPaced(work)) return work;
+  if (work === "watch by clients") return `watch, ${watchers} clients`;
+  const [count, noun] = work === "watch" ? [watchers, "watcher"] : [callers, "caller"];
+  return `${work}, ${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+function caseTitle(language: Language, load: Load): string {
+  return `${language.name}, ${titleOf(load)}`;
+}
+
+/** Returns Hedgerow's rate in each measured case. Paced work has no rate. */
+function figuresOf(results: readonly CaseResult[]): ClientFigure[] {
+  const figures: ClientFigure[] = [];
+  for (const language of LANGUAGES) {
+    for (const load of language.loads) {
+      const result = results.find(({ title }) => title === caseTitle(language, load));
+      const ours = result?.rows.find(({ name }) => name === OURS);
+      const perSecond = ours?.spread.perSecond?.median;
+      if (perSecond === undefined) continue;
+      figures.push({
+        language: language.name,
+        work: load.watchers > 0 ? titleOf(load) : load.work,
+        callers: load.callers,
+        perSecond,
+        ofEtcd: result?.baseline === ETCD ? (ours?.ratio ?? null) : null,
+      });
+    }
+  }
+  return figures;
+}
+
+function targetsOf({ ofEtcd }: Language, load: Load): Target[] {
+  const { work, callers } = load;
+  if (MIXED_CALLS.includes(work)) return [atLeastOf(OURS, 1, UNSHARED)];
+  if (SELDOM_CALLS.includes(work)) return [atMostTimes(OURS, 1, RELEASED, "p50Ms")];
+  const targets: Target[] = [];
+  const share = ofEtcd?.[titleOf(load)];
+  if (share !== undefined) targets.push(atLeastOf(OURS, share, ETCD));
+  if (work === "hand-over") return ofEtcd ? [atMostTimes(OURS, 1.5, ETCD, "p50Ms")] : [];
+  if (callers <= 64) targets.push(atLeastOf(OURS, callers === 1 ? 1 : 0.9, RELEASED));
+  if (callers === 640) targets.push(atLeastOf(OURS, 0.8, OURS_WITH_64));
+  if (work === "put" && callers <= 64) {
+    targets.push(...["p50Ms", "cpuUs"].map((key) => atMostTimes(OURS, 1.2, GENERATED, key)));
+  }
+  return targets;
+}
+
+function baselineOf({ ofEtcd }: Language, { work }: Load): string {
+  if (MIXED_CALLS.includes(work)) return UNSHARED;
+  return ofEtcd ? ETCD : RELEASED;
+}
+
+/** Starts three new members, and a driver that calls a follower. */
+async function startAtFollower(
+  command: readonly string[],
+  job: Omit<Job, "url">,
+  newMembers: (stack: AsyncDisposableStack) => Promise<Member[]>,
+): Promise<Running> {
+  await using stack = new AsyncDisposableStack();
+  const members = await newMembers(stack);
+  const { processes, leader } = await startMembers(members, stack);
+  const follower = leader === 0 ? 1 : 0;
+  const { url } = members[follower] as Member;
+  const driver = stack.use(await startDriver(command, { ...job, url }));
+  const running = stack.move();
+  return {
+    async measure(seconds) {
+      const sample = await driver.measure(seconds);
+      const followerMb = await peakMemoryMb(processes[follower] as Subprocess);
+      if ((await leaderOf(members)) === leader) return { ...sample, followerMb };
+      throw new Error(`the leader of ${job.client} changed: repeat the run on an idle machine`);
+    },
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  };
+}
+
+function contendersOf(language: Language, load: Load, startStore: StartStore): Contender[] {
+  const startOurs = async (changes: Partial<Job>): Promise<Running> =>
+    startAtFollower(
+      await language.build(repository),
+      { ...load, client: "hedgerow", ...changes },
+      async (stack) => hedgerowMembers(await startStore(stack), await buildBinary(repository)),
+    );
+  const startReleased = async (): Promise<Running> => {
+    const root = await buildRelease(RELEASE_91C23CB3);
+    return startAtFollower(
+      await language.build(root),
+      { ...load, client: "hedgerow" },
+      async (stack) => hedgerowMembers(await startStore(stack), join(root, "dist/hedgerow")),
+    );
+  };
+  const startEtcd = async (): Promise<Running> => {
+    const program = await buildEtcd(repository);
+    return startAtFollower(
+      await language.build(repository),
+      { ...load, client: "etcd" },
+      async (stack) => etcdMembers(stack.adopt(await scratchFolder(), removeFolder), program),
+    );
+  };
+  const contenders: Contender[] = [{ name: OURS, role: "ours", start: () => startOurs({}) }];
+  if (MIXED_CALLS.includes(load.work)) {
+    const start = (): Promise<Running> => startOurs({ client: "unshared" });
+    return [...contenders, { name: UNSHARED, role: "peer", start }];
+  }
+  if (load.callers === 640) {
+    contenders.push({ name: OURS_WITH_64, role: "ours", start: () => startOurs({ callers: 64 }) });
+  }
+  if (language.ofEtcd) contenders.push({ name: ETCD, role: "peer", start: startEtcd });
+  contenders.push({ name: RELEASED, role: "peer", isOptional: true, start: startReleased });
+  if (load.work === "put") {
+    const start = (): Promise<Running> => startOurs({ client: "generated" });
+    contenders.push({ name: GENERATED, role: "peer", isOptional: true, start });
+  }
+  return contenders;
+}
+
+export function clientBenchmark(store: string, startStore: StartStore): Benchmark {
+  const caseOf = (language: Language, load: Load): Case => ({
+    title: caseTitle(language, load),
+    metrics: [...THROUGHPUT.slice(isPaced(load.work) ? 1 : 0), CPU, ...MEMORY],
+    warmUpSeconds: SELDOM_CALLS.includes(load.work) ? 0 : language.warmUpSeconds,
+    startsTogether: true,
+    baseline: baselineOf(language, load),
+    contenders: contendersOf(language, load, startStore),
+    targets: targetsOf(language, load),
+  });
+  return {
+    summary: "keys, locks, watches and topics through each language's client, with three members",
+    cases: [
+      ...LANGUAGES.flatMap((language) => language.loads.map((load) => caseOf(language, load))),
+      ...topicCases(startStore),
+    ],
+    overview(results) {
+      const figures = figuresOf(results);
+      return figures.length === 0 ? null : figuresTable(figures);
+    },
+    picture: (results) => clientPicture(figuresOf(results), store),
+  };
+}
+
+export const benchmark: Benchmark = clientBenchmark("SQLite", newFile);

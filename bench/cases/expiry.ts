@@ -1,0 +1,108 @@
+import type { HedgerowNode } from "../../src/index.ts";
+import { joined, startNodes } from "../contenders/node.ts";
+import type { Benchmark, Sample } from "../harness/harness.ts";
+import { Histogram } from "../harness/histogram.ts";
+import { VALUE } from "../harness/keys.ts";
+import type { Server } from "../harness/pair.ts";
+import { waitUntil } from "../harness/processes.ts";
+import { alwaysAtMost, atLeast } from "../harness/targets.ts";
+
+const OURS = "ours, from a follower";
+const KEYS = 100_000;
+/** Milliseconds from the first put to the moment at which all keys are due. */
+const DUE_AFTER_MS = 25_000;
+const WAIT_MS = 60_000;
+
+/** Calls `work` for each key's index, 256 at a time. */
+async function forAllKeys(work: (index: number) => Promise<void>): Promise<void> {
+  let next = 0;
+  const caller = async () => {
+    while (next < KEYS) await work(next++);
+  };
+  await Promise.all(Array.from({ length: 256 }, caller));
+}
+
+/** Puts other keys with 16 callers until `done` settles. */
+async function putDuring(node: HedgerowNode, done: Promise<unknown>): Promise<Sample> {
+  const times = new Histogram();
+  const start = performance.now();
+  let puts = 0;
+  let isDone = false;
+  const caller = async () => {
+    while (!isDone) {
+      const sentAt = performance.now();
+      await node.put(`other/${puts++ % 10_000}`, VALUE);
+      times.record(performance.now() - sentAt);
+    }
+  };
+  await Promise.all([done.finally(() => (isDone = true)), ...Array.from({ length: 16 }, caller)]);
+  return { perSecond: (puts * 1e3) / (performance.now() - start), p99Ms: times.quantile(0.99) };
+}
+
+async function expireAll(node: HedgerowNode, prefix: string): Promise<Sample> {
+  const dueAt = performance.now() + DUE_AFTER_MS;
+  /** The end of each key's ttl, and below its tombstone's time, by the database's clock. */
+  const endsAt = new Float64Array(KEYS);
+  await forAllKeys(async (i) => {
+    const ttl = Math.max(1_000, Math.ceil(dueAt - performance.now()));
+    endsAt[i] = (await node.put(prefix + i, VALUE, { ttl })).timestamp + ttl * 1e3;
+  });
+  const purgedAt = async (i: number) => {
+    let timestamp = 0;
+    await waitUntil(`${prefix}${i} is purged`, WAIT_MS, async () => {
+      const [newest] = await node.get(prefix + i, { limit: -1 });
+      if (newest?.value === "") timestamp = newest.timestamp;
+      return timestamp > 0;
+    });
+    return timestamp;
+  };
+  await Bun.sleep(Math.max(0, dueAt - performance.now()));
+  const last = endsAt.indexOf(endsAt.reduce((a, b) => Math.max(a, b)));
+  const puts = await putDuring(node, purgedAt(last));
+  let [earliest, latest] = [Infinity, -Infinity];
+  await forAllKeys(async (i) => {
+    const lateSeconds = ((await purgedAt(i)) - (endsAt[i] as number)) / 1e6;
+    [earliest, latest] = [Math.min(earliest, lateSeconds), Math.max(latest, lateSeconds)];
+  });
+  return { latest, earliest, ...puts };
+}
+
+/** The benchmark on the store of this leader. A round takes about 45 s. */
+export function expiryBenchmark(
+  startLeader: () => Promise<Server>,
+  limits: Readonly<Partial<Record<"latest" | "p99Ms", number>>>,
+): Benchmark {
+  const start = async () => {
+    await using stack = new AsyncDisposableStack();
+    const { info } = stack.use(await startLeader());
+    const node = stack.use(await joined(info, 2));
+    const running = stack.move();
+    let round = 0;
+    return {
+      measure: () => expireAll(node, `round-${round++}/`),
+      [Symbol.asyncDispose]: () => running.disposeAsync(),
+    };
+  };
+  return {
+    summary: "100,000 keys whose ttl ends at one moment, while 16 callers put other keys",
+    cases: [
+      {
+        title: "from the end of a key's ttl to its tombstone",
+        metrics: [
+          { key: "latest", title: "latest, s", digits: 2 },
+          { key: "earliest", title: "earliest, s", digits: 3 },
+          { key: "perSecond", title: "other puts/s", digits: 0 },
+          { key: "p99Ms", title: "their p99 ms", digits: 1 },
+        ],
+        contenders: [{ name: OURS, role: "ours", start }],
+        targets: [
+          ...Object.entries(limits).map(([key, limit]) => alwaysAtMost(OURS, limit, key)),
+          atLeast(OURS, 0, "earliest"),
+        ],
+        warmUpSeconds: 0,
+      },
+    ],
+  };
+}
+
+export const benchmark = expiryBenchmark(() => startNodes(1), { latest: 10 });

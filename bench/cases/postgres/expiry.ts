@@ -1,0 +1,8 @@
+import { startNodes } from "../../contenders/node.ts";
+import { expiryBenchmark } from "../expiry.ts";
+import { onPostgres } from "./server.ts";
+
+export const benchmark = expiryBenchmark(
+  () => onPostgres((store) => startNodes(1, undefined, store)),
+  { latest: 30, p99Ms: 40 },
+);

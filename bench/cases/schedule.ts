@@ -1,0 +1,94 @@
+// Measures how late jobs begin when many schedules are due at the same time.
+import { join } from "node:path";
+import type { PodReport } from "../contenders/schedule-pod.ts";
+import type { Benchmark, Running, Sample } from "../harness/harness.ts";
+import type { Database } from "./owners.ts";
+import {
+  contenderPath,
+  endProcess,
+  removeFolder,
+  scratchFolder,
+  track,
+} from "../harness/processes.ts";
+import { alwaysAtMost } from "../harness/targets.ts";
+
+const NAME = "hedgerow";
+const PODS = 3;
+const SCHEDULES = 500;
+const PERIOD_MS = 10_000;
+/** Milliseconds before the next due time at which the pods report. */
+const REPORT_MS = 1_000;
+const PROGRAM = contenderPath("schedule-pod.ts");
+
+class SchedulePod implements AsyncDisposable {
+  readonly #child: Bun.Subprocess;
+  #answer = Promise.withResolvers<unknown>();
+  readonly started = this.#answer.promise;
+
+  constructor(store: string) {
+    this.#child = Bun.spawn([process.execPath, PROGRAM, store, `${SCHEDULES}`, `${PERIOD_MS}`], {
+      stdio: ["ignore", "ignore", "inherit"],
+      ipc: (message) => this.#answer.resolve(message),
+      onExit: () => this.#answer.reject(new Error("a pod has ended")),
+    });
+    track(this.#child);
+  }
+
+  report(due: number): Promise<PodReport> {
+    this.#answer = Promise.withResolvers();
+    this.#child.send(due);
+    return this.#answer.promise as Promise<PodReport>;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return endProcess(this.#child);
+  }
+}
+
+async function measure(pods: readonly SchedulePod[]): Promise<Sample> {
+  const due = Math.ceil(Date.now() / PERIOD_MS) * PERIOD_MS;
+  await Bun.sleep(due + PERIOD_MS - REPORT_MS - Date.now());
+  const reports = await Promise.all(pods.map((pod) => pod.report(due)));
+  const ran = reports.flatMap((report) => report.ran);
+  const distinct = new Set(ran).size;
+  return {
+    ms: Math.max(...reports.map(({ lastMs }) => lastMs)),
+    wrong: SCHEDULES - distinct + (ran.length - distinct),
+    cpuMs: reports.reduce((sum, { cpuMs }) => sum + cpuMs, 0),
+  };
+}
+
+async function startPods(open: () => Promise<Database>): Promise<Running> {
+  await using stack = new AsyncDisposableStack();
+  const { url } = stack.use(await open());
+  const pods = Array.from({ length: PODS }, () => stack.use(new SchedulePod(url)));
+  await Promise.all(pods.map(({ started }) => started));
+  const opened = stack.move();
+  return { measure: () => measure(pods), [Symbol.asyncDispose]: () => opened.disposeAsync() };
+}
+
+export function scheduleBenchmark(open: () => Promise<Database>): Benchmark {
+  return {
+    summary: "three processes: how late the last job begins when 500 schedules are due at once",
+    cases: [
+      {
+        title: `${SCHEDULES} schedules on ${PODS} pods, due at the same time`,
+        metrics: [
+          { key: "ms", title: "last job begins, ms", digits: 0 },
+          { key: "wrong", title: "missed or repeated", digits: 0 },
+          { key: "cpuMs", title: "pods' CPU, ms", digits: 0 },
+        ],
+        targets: [alwaysAtMost(NAME, 2_000, "ms"), alwaysAtMost(NAME, 0, "wrong")],
+        contenders: [{ name: NAME, role: "ours", start: () => startPods(open) }],
+      },
+    ],
+  };
+}
+
+export const benchmark = scheduleBenchmark(async () => {
+  const folder = await scratchFolder();
+  return {
+    url: `sqlite:${join(folder, "hedgerow.db")}`,
+    [Symbol.asyncDispose]: () => removeFolder(folder),
+  };
+});

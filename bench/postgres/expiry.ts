@@ -1,8 +1,0 @@
-import { startNodes } from "../contenders/node.ts";
-import { expiryBenchmark } from "../expiry.ts";
-import { onPostgres } from "./server.ts";
-
-export const benchmark = expiryBenchmark(
-  () => onPostgres((store) => startNodes(1, undefined, store)),
-  { latest: 30, p99Ms: 40 },
-);

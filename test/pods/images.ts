@@ -53,6 +53,15 @@ export function bundle(path: string, target: string, runtime: "node" | "bun" = "
       .quiet();
 }
 
+/** Like `bundle`, for a program's text. Images are built inside the repository, so the program finds its packages. */
+export function bundleOfText(source: string, target: string, runtime: "node" | "bun"): Files {
+  return async (rootfs) => {
+    const path = join(rootfs, "../program.ts");
+    await Bun.write(path, source);
+    await bundle(path, target, runtime)(rootfs);
+  };
+}
+
 export function goProgram(name: string, path: string): Files {
   return async (rootfs) => program(name, await buildGoProgram(join(root, path)))(rootfs);
 }
@@ -68,14 +77,18 @@ export const PAUSE_IMAGE = imageOf(
   ["/catatonit", "-P"],
 );
 
-/** The last stage of the Dockerfile. The built binary stands in for the stage `build`. */
-export const HEDGEROW_IMAGE: Image = {
-  name: `registry.example/hedgerow:${version}`,
-  async prepare(context) {
-    await cp(BINARY, join(context, "build/app/dist/hedgerow"));
-    await cp(join(root, "LICENSE"), join(context, "build/app/dist/licenses/LICENSE"));
-    await mkdir(join(context, "build/data"));
-    const lastStage = (await Bun.file(join(root, "Dockerfile")).text()).split(/^FROM .*/m).at(-1);
-    return `FROM scratch AS build\nCOPY build /\n${await prepareBase(context)}${lastStage}`;
-  },
-};
+/** The last stage of the Dockerfile. `writeBinary` stands in for the stage `build`. */
+export function hedgerowImage(tag: string, writeBinary: (path: string) => Promise<unknown>): Image {
+  return {
+    name: `registry.example/hedgerow:${tag}`,
+    async prepare(context) {
+      await cp(join(root, "LICENSE"), join(context, "build/app/dist/licenses/LICENSE"));
+      await writeBinary(join(context, "build/app/dist/hedgerow"));
+      await mkdir(join(context, "build/data"));
+      const lastStage = (await Bun.file(join(root, "Dockerfile")).text()).split(/^FROM .*/m).at(-1);
+      return `FROM scratch AS build\nCOPY build /\n${await prepareBase(context)}${lastStage}`;
+    },
+  };
+}
+
+export const HEDGEROW_IMAGE = hedgerowImage(version, (path) => cp(BINARY, path));

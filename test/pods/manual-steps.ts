@@ -4,12 +4,25 @@ import type { Container } from "../repo/deploy/resources.ts";
 import { blockWith } from "../repo/docs/shell.ts";
 import type { Image } from "./cluster/cluster.ts";
 import type { Database } from "./cluster/database.ts";
-import type { Namespace } from "./cluster/namespace.ts";
+import { type Namespace, poll } from "./cluster/namespace.ts";
+import { bundleOfText, imageOf, program } from "./images.ts";
 
 export const PAGE = "docs/operate/deploy.md";
 export const KUSTOMIZATION = blockWith(PAGE, "resources: [../postgres]");
+export const PORT_FORWARD = "kubectl -n my-namespace port-forward deployment/hedgerow 9090";
 /** Sets HEDGEROW_STORE, and checks it with `doctor`. */
 export const EXPORT_STORE = blockWith(PAGE, "export HEDGEROW_STORE");
+
+/** The guide's two programs with the library. */
+export const GUIDE_IMAGES = {
+  withHttp: libraryImage("with-http", blockWith(PAGE, 'listen: ":9090"')),
+  withProbes: libraryImage("with-probes", blockWith(PAGE, '"/readyz"')),
+};
+
+function libraryImage(name: string, source: string): Image {
+  const files = [program("bun", process.execPath), bundleOfText(source, "/service.js", "bun")];
+  return imageOf(name, files, ["bun", "/service.js"]);
+}
 
 /** Steps 2 to 4: the role, the schema and the Secrets. */
 export async function prepareStore(namespace: Namespace, database: Database): Promise<void> {
@@ -59,6 +72,40 @@ export async function startClient(
     metadata: { name, labels: { client: name } },
     spec: { containers: [container], restartPolicy: "Never" },
   });
+}
+
+/** Like `startClient`, for a program that ends. Returns its output, or throws it if the program fails. */
+export async function runClient(
+  namespace: Namespace,
+  name: string,
+  image: Image,
+  command: readonly string[],
+): Promise<string> {
+  await startClient(namespace, name, image, command);
+  const exitCode = await poll(`${name} has ended`, () =>
+    namespace.kubectl("get", "pod", name, "-o", "jsonpath={..terminated.exitCode}"),
+  );
+  const output = await namespace.kubectl("logs", name);
+  if (exitCode !== "0") throw new Error(`${name}: exit code ${exitCode}\n${output}`);
+  return output;
+}
+
+/** Step 7: runs commands while port 9090 is forwarded. Their `curl` sends a token. */
+export function whileForwarded(namespace: Namespace, commands: string): Promise<string> {
+  return namespace.shell(`
+    rw=$(kubectl -n my-namespace get secret hedgerow-clients -o jsonpath={.data.service-token} | base64 -d)
+    curl() { command curl -sS --fail-with-body -H "authorization: Bearer $rw" "$@"; echo; }
+    coproc ${PORT_FORWARD}
+    trap 'kill $COPROC_PID' EXIT
+    read -r forwarding <&$COPROC
+    ${commands}`);
+}
+
+/** Applies the output of `k8s manifest` with these flags. */
+export async function applyManifest(namespace: Namespace, flags: string): Promise<void> {
+  await namespace.shell(
+    `hedgerow k8s manifest --namespace my-namespace --store-secret hedgerow-store ${flags} | kubectl apply -f -`,
+  );
 }
 
 /** Three pods with a node beside the service. `flags` are further flags of `k8s manifest`. */

@@ -9,7 +9,7 @@ import {
   stopClients,
 } from "./load.ts";
 import { checkLoad, unreachedRunningMembers } from "./load-checks.ts";
-import { deployAttached, deployNodes } from "./manual-steps.ts";
+import { applyManifest, deployAttached, deployNodes } from "./manual-steps.ts";
 import { describeInPods } from "./scenario.ts";
 
 async function timed(what: string, step: () => Promise<void>): Promise<void> {
@@ -58,10 +58,7 @@ describeInPods("planned stops", (scenario) => {
   scenario("with the library, a rollout fails no call and loses no lock", async (namespace) => {
     await namespace.cluster.load(LIBRARY_IMAGE);
     // deploy/library has this command's output for Spanner.
-    await namespace.shell(
-      `hedgerow k8s manifest --namespace my-namespace --mode library --store-secret hedgerow-store \
-        --service-image ${LIBRARY_IMAGE.name} | kubectl apply -f -`,
-    );
+    await applyManifest(namespace, `--mode library --service-image ${LIBRARY_IMAGE.name}`);
     await namespace.untilRolledOut();
     await timed("rollout", () => namespace.rollOut());
     await namespace.scale(0);

@@ -62,6 +62,11 @@ export class Namespace implements AsyncDisposable {
     return this.cluster.run(["kubectl", "-n", this.name, ...words]);
   }
 
+  /** Runs the binary in a pod of the Deployment `hedgerow`. */
+  hedgerow(...words: readonly string[]): Promise<string> {
+    return this.kubectl("exec", "deployment/hedgerow", "--", "/hedgerow", ...words);
+  }
+
   /** Runs lines of Bash in which `my-namespace` stands for this namespace, as in the manual. */
   shell(script: string): Promise<string> {
     return this.cluster.shell(script.replaceAll("my-namespace", this.name), this.folder);
@@ -122,6 +127,13 @@ export class Namespace implements AsyncDisposable {
         return { pod, container, restarts: Number(restarts), lines };
       },
     );
+  }
+
+  podsThatLogged(pattern: RegExp): Set<string> {
+    const matching = this.logs().filter(({ lines }) =>
+      lines.some(({ text }) => pattern.test(text)),
+    );
+    return new Set(matching.map(({ pod }) => pod));
   }
 
   /** The containers that the kubelet has restarted, also in deleted pods. */

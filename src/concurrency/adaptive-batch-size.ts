@@ -6,8 +6,11 @@ const BUDGET_MS = 250;
 const MIN_ROWS = 2;
 /** Rows of a batch before any was measured. */
 const FIRST_ROWS = 16;
-/** Milliseconds without a batch after which batches start small again, since the database may have become slow. */
-const IDLE_MS = 10_000;
+/**
+ * Time without a batch after which batches start small again, since the database may have become slow. It grows with the
+ * latency, as the pauses of background work do.
+ */
+const IDLE = { ms: 10_000, latencies: 50 } as const;
 /** Maximum ratio of a batch to the largest one that was quick. */
 const MAX_GROWTH = 4;
 
@@ -27,15 +30,25 @@ export class AdaptiveBatchSize {
 
   /** Maximum rows of the next batch. */
   get rows(): number {
-    const isStale = this.clock.now() - this.#measuredAt > IDLE_MS;
+    const isStale =
+      this.clock.now() - this.#measuredAt > IDLE.ms + IDLE.latencies * this.#latencyMs;
     return isStale ? Math.min(this.#rows, FIRST_ROWS) : this.#rows;
   }
 
-  /** Runs a transaction of at most `rows` rows, and adapts to its duration. `doneOf` returns how many it has changed. */
-  async measure<T>(rows: number, run: () => Promise<T>, doneOf: (result: T) => number): Promise<T> {
+  /** Milliseconds that a transaction takes whatever its size; 0 until a small batch has shown them. */
+  get latencyMs(): number {
+    return this.#latencyMs;
+  }
+
+  /** Runs a transaction of at most `rows` rows, and adapts to its duration. `doneOf` counts the changed rows; null: refused. */
+  async measure<T>(
+    rows: number,
+    run: () => Promise<T>,
+    doneOf: (result: T) => number | null,
+  ): Promise<T> {
     const startedAt = this.clock.now();
     this.#rows = this.rows;
-    let done = 0;
+    let done: number | null = null;
     try {
       const result = await run();
       done = doneOf(result);
@@ -43,8 +56,8 @@ export class AdaptiveBatchSize {
     } finally {
       this.#measuredAt = this.clock.now();
       const ms = this.#measuredAt - startedAt;
-      if (done > 0) this.#noteSuccess(done, ms);
-      else this.#shrinkIfSlow(rows, ms);
+      if (done === null) this.#shrinkIfSlow(rows, ms);
+      else this.#noteSuccess(done, ms);
     }
   }
 

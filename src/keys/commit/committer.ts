@@ -324,7 +324,7 @@ export class Committer {
     for (const queued of writes) if (queued.background !== null) rows += queued.rows.length;
     if (rows === 0) return commit();
     return this.#backgroundSize.measure(rows, commit, ({ kind }) =>
-      kind === "committed" ? rows : 0,
+      kind === "committed" ? rows : null,
     );
   }
 

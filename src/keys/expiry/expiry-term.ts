@@ -242,7 +242,8 @@ export class ExpiryTerm {
       const deleted = await this.#trimSize.measure(rows, trim, (count) => count);
       total += deleted;
       if (deleted < rows) return total;
-      await sleep(this.clock, Math.max(TRIM_PAUSE_MS, this.clock.now() - startedAt), this.signal);
+      const rowsMs = this.clock.now() - startedAt - this.#trimSize.latencyMs;
+      await sleep(this.clock, Math.max(TRIM_PAUSE_MS, rowsMs), this.signal);
     }
   }
 }

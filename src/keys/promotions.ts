@@ -1,4 +1,5 @@
 import { errorFields, HedgerowError, isOutcomeUnknown } from "../errors.ts";
+import type { LeaderAccess } from "../leader/call-leader.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { timeLeft } from "../store/calls.ts";
 import {
@@ -10,7 +11,6 @@ import {
   type StoredEntry,
 } from "../store/ports.ts";
 import { LogClock } from "./commit/log-clock.ts";
-import type { LogOptions } from "./options.ts";
 import { cursorExpiredError } from "./read/cursor.ts";
 
 /** Key of the records of promotions. The positions between a record's value and its timestamp are lost. */
@@ -51,7 +51,7 @@ export class Promotions {
 
   constructor(
     private readonly log: LogStore,
-    private readonly options: Pick<LogOptions, "runtime" | "logger" | "self" | "shutdown">,
+    private readonly options: Pick<LeaderAccess, "runtime" | "logger" | "self" | "shutdown">,
   ) {
     this.#logClock = new LogClock(options.runtime.clock, () => 0);
     this.store = log.timeline === undefined ? log : this.#wrapLog();

@@ -1,7 +1,6 @@
 package hedgerow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -161,7 +160,7 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 			return nil
 		}
 		entry := entryOf(response.Entry)
-		if last != nil && cmp.Or(entry.Time.Compare(last.Time), cmp.Compare(entry.ID, last.ID)) <= 0 {
+		if last != nil && isPassed(entry, *last) {
 			return nil
 		}
 		if last = &entry; isAppended(entry) {
@@ -188,4 +187,12 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 		}
 		after = ""
 	}
+}
+
+// isPassed reports whether entry is last, or a "-" row that last hides. After a promotion other earlier times are new.
+func isPassed(entry, last Entry) bool {
+	if entry.ID == last.ID {
+		return entry.Time.Equal(last.Time)
+	}
+	return entry.ID == noAppendID && !entry.Time.After(last.Time)
 }

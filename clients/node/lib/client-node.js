@@ -6190,7 +6190,7 @@ class WatchPosition {
     this.after = newest.find(({ id }) => id !== NO_APPEND_ID)?.id ?? "";
   }
   pass(entry) {
-    if (this.#newest !== null && !isLater(entry, this.#newest))
+    if (this.#newest !== null && isPassed(entry, this.#newest))
       return false;
     this.#newest = entry;
     if (entry.id !== NO_APPEND_ID)
@@ -6205,9 +6205,9 @@ class WatchPosition {
     return true;
   }
 }
-function isLater(entry, other) {
-  const order = compare(entry.timestamp, other.timestamp);
-  return order > 0 || order === 0 && entry.id > other.id;
+function isPassed(entry, last) {
+  const order = compare(entry.timestamp, last.timestamp);
+  return entry.id === last.id ? order === 0 : entry.id === NO_APPEND_ID && order <= 0;
 }
 function compare(a, b) {
   return Number((a?.seconds ?? 0n) - (b?.seconds ?? 0n)) || (a?.nanos ?? 0) - (b?.nanos ?? 0);

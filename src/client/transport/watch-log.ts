@@ -108,7 +108,7 @@ class WatchPosition {
 
   /** Moves the position to this version. Returns whether the version is new. */
   pass(entry: Entry): boolean {
-    if (this.#newest !== null && !isLater(entry, this.#newest)) return false;
+    if (this.#newest !== null && isPassed(entry, this.#newest)) return false;
     this.#newest = entry;
     if (entry.id !== NO_APPEND_ID) this.after = entry.id;
     return true;
@@ -126,9 +126,10 @@ class WatchPosition {
   }
 }
 
-function isLater(entry: Entry, other: Entry): boolean {
-  const order = compare(entry.timestamp, other.timestamp);
-  return order > 0 || (order === 0 && entry.id > other.id);
+/** Whether the entry is `last`, or a `-` row that `last` hides. After a promotion other earlier timestamps are new. */
+function isPassed(entry: Entry, last: Entry): boolean {
+  const order = compare(entry.timestamp, last.timestamp);
+  return entry.id === last.id ? order === 0 : entry.id === NO_APPEND_ID && order <= 0;
 }
 
 function compare(a: Timestamp | undefined, b: Timestamp | undefined): number {

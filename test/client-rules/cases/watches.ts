@@ -17,6 +17,16 @@ export const WATCHES: readonly Case[] = [
     ],
   },
   {
+    name: "a promoted replica has a version with an earlier timestamp: a resumed watch of the key yields it",
+    client: { addresses: 2 },
+    steps: [
+      watchingKey(),
+      [{ respondTo: "k", respond: version(3, 1, "connection breaks") }, { yields: "v3" }],
+      { request: "WatchLog", to: "b", with: { fromId: "v3" }, as: "k", respond: version(2) },
+      { yields: "v2" },
+    ],
+  },
+  {
     name: "after a broken connection, a prefix continues at the next address after its last whole batch",
     client: { addresses: 2 },
     steps: [

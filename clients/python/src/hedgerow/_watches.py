@@ -17,7 +17,7 @@ from ._types import Batch, Entry
 
 
 class _Version(NamedTuple):
-    """An entry without its value, which thousands of watches must not keep. Versions compare in their order."""
+    """An entry without its value, which thousands of watches must not keep."""
 
     timestamp: datetime
     id: str
@@ -26,6 +26,13 @@ class _Version(NamedTuple):
 
 def _version_of(entry: Entry) -> _Version:
     return _Version(entry.timestamp, entry.id, entry.deleted)
+
+
+def _is_passed(version: _Version, last: _Version) -> bool:
+    """Whether this is `last`, or a `-` row that `last` hides. After a promotion other earlier timestamps are new."""
+    if version.id == last.id:
+        return version.timestamp == last.timestamp
+    return version.id == NO_APPEND_ID and version.timestamp <= last.timestamp
 
 
 class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
@@ -78,7 +85,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
     def _advance(self, entry: Entry) -> bool:
         """Returns whether the version is new."""
         version = _version_of(entry)
-        if self._newest and version <= self._newest:
+        if self._newest and _is_passed(version, self._newest):
             return False
         self._newest = version
         if entry.id != NO_APPEND_ID:

@@ -1,3 +1,5 @@
+// Many keys expire at one moment, while callers put other keys. Each expiry writes a tombstone, and a row that hides the key's
+// history. These inserts take a share of each commit, for which the other puts wait.
 import type { HedgerowNode } from "../../src/index.ts";
 import { joined, startNodes } from "../contenders/node.ts";
 import type { Benchmark, Sample } from "../harness/harness.ts";

@@ -1,5 +1,9 @@
 // These benchmarks use simulated time, so their results do not depend on the machine. They ignore `--rounds`.
 // `--seconds` scales the simulated time: 0.2, a tenth of the default, simulates a tenth.
+//
+// On two cores the cases with 151 nodes take about 10 minutes. Those with 1,000 take hours, and 1.2 GB for each core. Healing
+// begins with a random ping, so its results vary widely. The real memberlist and ckit differ in more than constants: they probe
+// at random, wait for confirmations, send whole lists every 30 s, and look for lost members for only 30 s.
 import { FAST_PROFILE, type GossipTiming, LAN_PROFILE } from "../../src/members/timing.ts";
 import { percentile, type Setting } from "../../test/simulation/swarm/experiments.ts";
 import type { World } from "../contenders/swarm.ts";

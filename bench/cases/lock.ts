@@ -1,3 +1,6 @@
+// Measures the handover of a lock between two nodes of the library. On PostgreSQL it takes two statements, of which the second
+// waits for the disk. etcd's lock is called through its gRPC gateway, on a lease that is kept alive. etcd notifies waiters in
+// batches of up to 100 ms, which sets its p99 for a lock that is held briefly.
 import { startEtcd } from "../contenders/etcd.ts";
 import { startNodes } from "../contenders/node.ts";
 import { contended, HAND_OVER, withBoard } from "../harness/hand-over.ts";

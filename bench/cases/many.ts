@@ -1,3 +1,5 @@
+// Whole idle nodes without a store, on an in-process network. Each message's bytes count once, and a comparison of equal member
+// lists counts as a probe.
 import type { ManyNodes } from "../contenders/many.ts";
 import type { Benchmark, Contender } from "../harness/harness.ts";
 import { alwaysAtMost } from "../harness/targets.ts";

@@ -1,3 +1,6 @@
+// Durable puts on SQLite. The baseline appends to a file behind the same RPC, with one fdatasync for each group. Two indexes
+// take most of SQLite's time, since each row with a random key changes its own page: src/store/sqlite/SCHEMA.md. Smaller
+// batches would overlap the nodes' work with the commit, but lose more time to their syncs.
 import { startBareLog } from "../contenders/bare-log.ts";
 import { startEtcd } from "../contenders/etcd.ts";
 import { startNodes } from "../contenders/node.ts";

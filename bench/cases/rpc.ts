@@ -1,3 +1,4 @@
+// Unary calls between nodes. The baseline writes all frames of one turn of the event loop at once, as the link does.
 import type { Benchmark, Case, Contender, Target } from "../harness/harness.ts";
 import { pair, roleServer, THROUGHPUT } from "../harness/pair.ts";
 import { contenderPath, sharedCore } from "../harness/processes.ts";

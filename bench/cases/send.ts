@@ -1,3 +1,5 @@
+// Messages to a handler that echoes them. Beyond the baseline's RPC, a send finds the leader, checks the lease on both sides,
+// and gives the handler a deadline and a signal. It neither reads the database nor opens a connection.
 import { startNodes } from "../contenders/node.ts";
 import type { Benchmark, Case } from "../harness/harness.ts";
 import { pair, roleServer, THROUGHPUT } from "../harness/pair.ts";

@@ -1,3 +1,5 @@
+// The copy limits appends. The baseline of raw TCP sends one block repeatedly to a process that drops it, while the spill store
+// also appends, checksums and keeps the data.
 import type { RemoteWork } from "../contenders/spill-remote.ts";
 import type { SpillWork } from "../contenders/spill.ts";
 import type { Benchmark, Case, Contender, Target } from "../harness/harness.ts";

@@ -1,3 +1,5 @@
+// Measures the binary from exec to its first response to `/livez`, and its memory after 3 s. RSS counts the binary's mapped
+// pages, which differ by some MB between its copies.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import {

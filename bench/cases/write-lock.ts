@@ -1,3 +1,5 @@
+// Stops a busy leader at random moments, to measure for which share of the time it holds SQLite's write lock. Most of that time
+// goes to syncing commits.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeLockHolder } from "../../src/store/sqlite/lock-holder.ts";

@@ -1,3 +1,7 @@
+// Compares an attached service with one that serves `--on-key` without checking signatures, over plain HTTP on loopback. A lone
+// message to an attached process takes three transfers, and a callback two; concurrent results share a request. The attached
+// service also keeps a deadline, a grant and the key's turn for each message. The benchmark installs uvicorn and gunicorn into
+// clients/python/.venv.
 import { createClient } from "../../../src/client/index.ts";
 import { freePort } from "../../../test/kit/ports.ts";
 import { serveArguments } from "../../harness/binary.ts";

@@ -1,4 +1,16 @@
 // The cases of `bench client` for topics, beside NATS and Redis.
+//
+// The main figure is the CPU time of all servers, with their idle work and without PostgreSQL, divided by the deliveries. A run
+// fails if a message is lost or duplicated. Hedgerow's nodes warm up 6 s longer, since they compile under load. The Go program
+// needs Go 1.26.
+//
+// - Publishers and subscribers call different servers, except with Redis. Only Hedgerow's servers use TLS between them.
+// - Each publish waits until the server has the message, which takes a flush with NATS.
+// - A client's subscribers share a connection, on which Hedgerow sends a message once, and NATS once for each. Redis needs a
+//   connection for each.
+// - `16 nodes` has 64 publishers, and a subscriber at each server. On separate machines the busiest server would set the limit.
+// - `frozen pod` publishes 32 KiB each 5 ms, while a third node and a subscribing process have SIGSTOP. In its baseline they
+//   run.
 import type { StartStore } from "./client-cluster.ts";
 import { type BuildDriver, goProgram, nodeProgram, startDriver } from "./client-drivers.ts";
 import type { TopicJob } from "../../contenders/topic-work.ts";

@@ -1,3 +1,26 @@
+// Each language's client calls a follower of three new nodes, beside etcd's own client at an etcd that the benchmark builds
+// with Go. A run fails if its work was not done, or the leader changes. One call of a case is:
+//
+// - `put`, `get`: one of 2,560 existing keys. etcd's gets are linearizable.
+// - `new key`: a put with `ifVersion: ""` and a ttl, which writes two rows. etcd runs a transaction, with one lease for all
+//   keys.
+// - `transaction`: two gets in turn, and a transaction on both keys.
+// - `new lock`, `used lock`: lock and release of a new name, or of one of 256 used ones. etcd has mutexes of one session in Go,
+//   and etcd3's lock on Node.
+// - `watch`: a put, until all watchers have it. It waits for the leader's signal and the follower's read. Watchers of one
+//   client share that read and its response; in `200 clients` each has its own connection.
+// - `seldom`: one call after each pause of 100 ms, without a warm-up.
+// - `hand-over`: from a release after 150 ms until a waiting client has the lock. etcd3's lock cannot wait, so Node uses its
+//   election.
+// - `beside waits`: `new lock`, while each 250 ms another call begins to wait 5 s for a lock.
+// - `beside 2 MiB`: `transaction`, while each 250 ms the client puts and gets 2 MiB.
+//
+// Peak memory is a process's maximum resident size since its start. Node pays most for a request, and so gains most from
+// batches. Python's threads switch about three times a call. Python has no peer from etcd, and measures `watch` and `hand-over`
+// only with asyncio.
+//
+// `--with 91c23cb3` adds that release's nodes and client, built from git. `--with generated` adds the generated client, which
+// sends no id and no timeout. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { RELEASE_91C23CB3 } from "../../../test/kit/released.ts";

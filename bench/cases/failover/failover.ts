@@ -1,3 +1,7 @@
+// The leader of three compiled nodes gets SIGKILL or SIGSTOP, while callers put over HTTP at the followers and a watcher
+// follows one key. Followers commit their own writes meanwhile, so puts resume before the next election. A leader that is
+// suspended in a transaction keeps SQLite's file locked, and puts then wait until the benchmark resumes it. Spanner's emulator
+// slows down as it fills: use `--rounds 1` there.
 import { join } from "node:path";
 import type { NodeStore } from "../../contenders/node.ts";
 import type { Benchmark, Case, Contender, Target } from "../../harness/harness.ts";

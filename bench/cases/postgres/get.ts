@@ -1,3 +1,4 @@
+// A node can exceed the baseline: it reads up to 64 keys with one query, where the bare client sends one for each get.
 import { startEtcd } from "../../contenders/etcd.ts";
 import { startNodes } from "../../contenders/node.ts";
 import { pgbench } from "../../contenders/pgbench.ts";

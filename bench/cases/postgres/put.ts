@@ -1,3 +1,5 @@
+// The baseline sends the same statement without a node. All callers wait for one commit and start the next together, so the
+// node's time for each put adds to the commit's.
 import { startEtcd } from "../../contenders/etcd.ts";
 import { startNodes } from "../../contenders/node.ts";
 import { pgbench } from "../../contenders/pgbench.ts";

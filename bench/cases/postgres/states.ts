@@ -1,3 +1,12 @@
+// Compares steps with a recipe that keeps the same JSON in memory, and puts it with a fence and a version. Each has its own
+// cluster and PostgreSQL. A round fails unless the stored states have every move.
+//
+// - A step saves the service's call to its node. In the library the recipe makes no such call, so expect a step to cost more
+//   there.
+// - The recipe has no alarms, and reads from memory. A step checks that its state is the newest, and carries it to the service
+//   and back.
+// - Trimming begins a minute after the writes. `--case "500 keys" --rounds 1 --seconds 120` includes its cost.
+// - Direct writes set the simultaneous alarms, so each owner must first read the state. `ALARMS_SCALE=0.01` sets fewer alarms.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";

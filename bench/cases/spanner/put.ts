@@ -1,3 +1,5 @@
+// The baseline reads the lock's token and commits the same rows in one transaction. A node must also read the database's clock,
+// so it begins with a query, which is slower in the emulator than a read by key.
 import type { Sql } from "../../../test/kit/spanner/sql.ts";
 import { startNodes } from "../../contenders/node.ts";
 import type { Benchmark, Sample } from "../../harness/harness.ts";

@@ -9,7 +9,7 @@ import { testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/sidecar.md";
 
-testProgram(PAGE, "service", "replies to its node, and refuses other requests", async (page) => {
+testProgram(PAGE, "minimal", "replies to its node, and refuses other requests", async (page) => {
   const withoutNode = (source: string) => source.replace(/^hedgerow serve.*/ms, "");
   await page.run({ name: "node", edit: withoutNode, url: "http://127.0.0.1:1" });
   const key = (await Bun.file(`${page.folder}/callback.key`).text()).trim();

@@ -146,6 +146,7 @@ test("the packed file has everything for the exports, and no test", async () => 
   await project.run("tar", "-xf", await pack(project.folder));
   const files = await readdir(join(project.folder, "package"));
   expect(files.sort()).toEqual([
+    "CHANGELOG.md",
     "LICENSE",
     "README.md",
     "clients",

@@ -1,4 +1,4 @@
-import { usageError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import { CallLimiter } from "../../concurrency/call-limiter.ts";
 import { PendingNotices } from "../../concurrency/pending-notices.ts";
 import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
@@ -156,7 +156,16 @@ export class LogReader {
     const operation = new Operation(runtime.clock, what, options, READ_TIMEOUT_MS, shutdown);
     return this.#reads.run(operation, bytes, async () => {
       using _ = operation;
-      return await operation.race(work(operation.remainingMs(), operation));
+      try {
+        return await operation.race(work(operation.remainingMs(), operation));
+      } catch (error) {
+        throw HedgerowError.is(error, "timeout") ? slowDatabaseError(error) : error;
+      }
     });
   }
+}
+
+function slowDatabaseError(cause: HedgerowError): HedgerowError {
+  const message = `${cause.message}, while waiting for the database: check that it is reachable, or allow more time`;
+  return new HedgerowError("timeout", message, { cause });
 }

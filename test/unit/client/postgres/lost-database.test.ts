@@ -41,14 +41,16 @@ describeWithPostgres("a node that loses its database", () => {
 
     await path.refuse();
     const waiting = collect(cutOff.watch("k", { fromId: version }));
+    const current = collect(cutOff.watch("k", { initial: true }));
     await writer.put("k", "2");
+    await expect(cutOff.get("k", { timeoutMs: 2_000 })).rejects.toThrow(/the database|postgres:/);
     await until("each watch has moved", () => moving.every(({ length }) => length > 1));
     expect(moving).toEqual(clients.map(() => ["1", "2"]));
     expect(cutOff.core.feeds.count().items).toBe(1);
     await messages.close();
 
     await path.accept();
-    await until("the node's watch has started", () => waiting.length > 0);
-    expect(waiting).toEqual(["2"]);
+    await until("the node's watches have started", () => waiting.length > 0 && current.length > 0);
+    expect([waiting, current]).toEqual([["2"], ["2"]]);
   });
 });

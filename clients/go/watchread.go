@@ -152,6 +152,10 @@ func (w *watchReads) call(
 	defer cancel()
 	before := w.succeeded.Load()
 	response, err := callEndpoints(limited, c, policy{what: "Watch"}, attempt)
+	if err != nil && asError(err).Code == ErrTimeout && !asError(err).isBlock {
+		// A node that waits for its database may be too late to say so.
+		err = newError(ErrTimeout, err, "Watch: the key was not read in time: check the database, and the connection to the node")
+	}
 	if err != nil && !isShort && asError(err).isTransient() && w.succeeded.Load() == before {
 		outage := *asError(err)
 		w.outage.Store(&outage)

@@ -74,7 +74,8 @@ export class PositionReads {
       const { entries } = await reader.get({ key, limit }, call);
       this.#successes++;
       return entries;
-    } catch (error) {
+    } catch (thrown) {
+      const error = readError(thrown);
       // One caller's short timeout says nothing about the nodes.
       const isOutage = call.timeoutMs === undefined && this.#successes === successes;
       if (isOutage && HedgerowError.is(error) && mayRepeat(error, "read")) this.#outage = error;
@@ -110,4 +111,11 @@ export class PositionReads {
     using turn = new Operation(this.options.clock, "Get", call, Infinity);
     return await limiter.run(turn, 0, start, inCurrentContext);
   }
+}
+
+/** A node that waits for its database may be too late to say so. */
+function readError(cause: unknown): unknown {
+  if (!HedgerowError.is(cause, "timeout")) return cause;
+  const problem = "watch: the key was not read in time";
+  return new HedgerowError("timeout", `${problem}: check the database, and the connection to the node`, { cause });
 }

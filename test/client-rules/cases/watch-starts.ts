@@ -93,6 +93,15 @@ export const WATCH_STARTS: readonly Case[] = [
     ],
   },
   {
+    name: "if the read of a watch for new versions times out, the error names the database",
+    client: { timeoutMs: 1_000 },
+    steps: [
+      { whenever: "Get", respond: "nothing" },
+      { call: "watch", key: "k", fromNow: true },
+      { fails: "timeout", saying: "check the database" },
+    ],
+  },
+  {
     name: "after overloaded a watch for new versions goes on reading its start",
     client: { timeoutMs: 1_000 },
     steps: [

@@ -32,6 +32,13 @@ _NEEDS_TURN = pb.GetResponse()
 """Stands for the response of a call that must wait to travel alone."""
 
 
+def _read_error(error: HedgerowError) -> HedgerowError:
+    """A node that waits for its database may be too late to say so."""
+    if error.code != "timeout" or error._is_caused_by_block:
+        return error
+    return HedgerowError("timeout", "the key was not read in time: check the database, and the connection to the node")
+
+
 class PositionReads:
     """Thousands of watches may start at once. Their reads wait here, and the timeout of each begins with its turn."""
 
@@ -104,9 +111,10 @@ class PositionReads:
         try:
             response = await self._calls.call(method, request, "read")
         except HedgerowError as error:
-            if is_transient(error) and self._successes == successes:
-                self._fail_waiters(error)
-            raise
+            failure = _read_error(error)
+            if is_transient(failure) and self._successes == successes:
+                self._fail_waiters(failure)
+            raise failure from error.__cause__
         if response is not _NEEDS_TURN:
             self._successes += 1
             self._is_outage_logged = False

@@ -203,7 +203,7 @@ class _AsyncClient:
         async with self._request(url, headers, body) as parts:
             first = await parts.get()
             yield SimpleNamespace(
-                status=first["status"], headers=_headers_of(first), content=chunks(first), trailers=pyqwest.Headers()
+                headers=_headers_of(first), status=first["status"], content=chunks(first), trailers=pyqwest.Headers()
             )
 
     @asynccontextmanager

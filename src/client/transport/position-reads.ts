@@ -117,5 +117,9 @@ export class PositionReads {
 function readError(cause: unknown): unknown {
   if (!HedgerowError.is(cause, "timeout")) return cause;
   const problem = "watch: the key was not read in time";
-  return new HedgerowError("timeout", `${problem}: check the database, and the connection to the node`, { cause });
+  return new HedgerowError(
+    "timeout",
+    `${problem}: check the database, and the connection to the node`,
+    { cause },
+  );
 }

@@ -5342,7 +5342,8 @@ class PositionReads {
       const { entries } = await reader.get({ key, limit }, call);
       this.#successes++;
       return entries;
-    } catch (error) {
+    } catch (thrown) {
+      const error = readError(thrown);
       const isOutage = call.timeoutMs === undefined && this.#successes === successes;
       if (isOutage && HedgerowError.is(error) && mayRepeat(error, "read"))
         this.#outage = error;
@@ -5382,6 +5383,12 @@ class PositionReads {
       __callDispose(__stack, _err, _hasErr);
     }
   }
+}
+function readError(cause) {
+  if (!HedgerowError.is(cause, "timeout"))
+    return cause;
+  const problem = "watch: the key was not read in time";
+  return new HedgerowError("timeout", `${problem}: check the database, and the connection to the node`, { cause });
 }
 
 // src/client/transport/retrier.ts

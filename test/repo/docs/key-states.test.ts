@@ -1,4 +1,4 @@
-// The programs of the guide on owners whose keys have a state and an alarm.
+// The programs of the guide on durable actors.
 import { expect, test } from "bun:test";
 import { connect } from "../../../src/client/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
@@ -8,7 +8,7 @@ import { programsOf } from "./examples.ts";
 import { serveFlags } from "./serve-flags.ts";
 import { type ProgramTest, type StartOptions, testProgram } from "./test-program.ts";
 
-const PAGE = "docs/guide/owners.md";
+const PAGE = "docs/guide/actors.md";
 const START_MS = 60_000;
 
 /** Starts the page's node with a prefix, and the program beside it. */
@@ -25,14 +25,15 @@ async function startPod(page: ProgramTest, prefix: string, options: StartOptions
 }
 
 test.each([
-  ["python", 25],
-  ["js", 25],
-  ["go", 45],
-])("the game in %s has at most %d lines, and names no token, fence or version", (language, max) => {
+  ["python", 21],
+  ["js", 22],
+  ["go", 39],
+])("the game in %s has at most %d code lines, and no token, fence or version", (language, max) => {
   const game = programsOf(PAGE).find(
     (block) => block.name === "game" && block.language === language,
   );
-  expect(game?.source.trimEnd().split("\n").length).toBeLessThanOrEqual(max);
+  const codeLines = game?.source.split("\n").filter((line) => !/^\s*($|"""|\/[/*]|\*)/.test(line));
+  expect(codeLines?.length).toBeLessThanOrEqual(max);
   expect(game?.source).not.toMatch(/token|fence|version/i);
 });
 

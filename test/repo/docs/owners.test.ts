@@ -150,7 +150,7 @@ testProgram(
   "if a sender gives up while its handler runs, the next count is not lost",
   async (page) => {
     const { url } = await serve(page.folder, serveFlags(PAGE, "node", {}));
-    const pause = `if (data.length > 0) {
+    const pause = `if (_data.length > 0) {
       console.log("began");
       while ((await node.get("continue")).length === 0);
     }`;

@@ -2,26 +2,26 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { mypyProblems, type Programs, tscProblems } from "../checkers.ts";
-import { blocksOf } from "../manual.ts";
+import { programsOf } from "../examples.ts";
 import { installPackages } from "./install-packages.ts";
 import { pathOf } from "./project.ts";
 
 /** A test may install the packages. */
 const TIMEOUT_MS = 420_000;
-const BLOCKS = blocksOf("docs/guide/frameworks.md").filter(({ language }) => language !== "sh");
-const IN_PYTHON = ["FastAPI", "Django", "Celery"];
+const BLOCKS = programsOf("docs/guide/frameworks.md").filter(({ language }) => language !== "sh");
+const IN_PYTHON = ["fastapi", "django", "celery"];
 const IN_JAVASCRIPT = [
-  { framework: "Express", set: "express", module: "express" },
-  { framework: "Next.js", set: "next", module: "react" },
+  { framework: "express", set: "express", module: "express" },
+  { framework: "next", set: "next", module: "react" },
 ] as const;
 
-function programsOf(...frameworks: string[]): Programs {
+function filesOf(...frameworks: string[]): Programs {
   const blocks = BLOCKS.filter(({ name }) => frameworks.includes(`${name}`));
   return Object.fromEntries(blocks.map((block) => [pathOf(block), block.source]));
 }
 
 test("each program of the page is checked below", () => {
-  const all = programsOf(...IN_PYTHON, ...IN_JAVASCRIPT.map(({ framework }) => framework));
+  const all = filesOf(...IN_PYTHON, ...IN_JAVASCRIPT.map(({ framework }) => framework));
   expect(Object.keys(all)).toHaveLength(BLOCKS.length);
 });
 
@@ -30,7 +30,7 @@ test(
   async () => {
     const control =
       "import celery, django.db, fastapi\nfastapi.Gone\ndjango.db.gone\ncelery.Gone\n";
-    const programs = { ...programsOf(...IN_PYTHON), "control.py": control };
+    const programs = { ...filesOf(...IN_PYTHON), "control.py": control };
     const packages = join(await installPackages("python"), "packages");
     expect(await mypyProblems(programs, packages)).toEqual(
       Array(3).fill(expect.stringMatching(/^control.py.* has no attribute "gone"/i)),
@@ -43,7 +43,7 @@ test.each([...IN_JAVASCRIPT])(
   "the programs for $framework pass tsc --strict",
   async ({ framework, set, module }) => {
     const control = `import framework from "${module}"; framework.gone();`;
-    const programs = { ...programsOf(framework), "control.mjs": control };
+    const programs = { ...filesOf(framework), "control.mjs": control };
     expect(await tscProblems(programs, await installPackages(set))).toEqual([
       expect.stringMatching(/^control.mjs.*'gone' does not exist/),
     ]);

@@ -7,7 +7,7 @@ import {
 } from "./outages.ts";
 import { type Project, projectTests } from "./project.ts";
 
-const test = projectTests("docs/guide/frameworks.md", "Express", "express");
+const test = projectTests("docs/guide/frameworks.md", "express", "express");
 
 /** A route that calls the cluster only after the test has written the key "continue". */
 const SLOW_ROUTE = `

@@ -10,7 +10,7 @@ import {
 } from "./outages.ts";
 import { outputOf, type Project, projectTests } from "./project.ts";
 
-const test = projectTests("docs/guide/frameworks.md", "Next.js", "next");
+const test = projectTests("docs/guide/frameworks.md", "next", "next");
 
 /** A route that responds only after the test has written the key "continue". */
 const slowRoute = (url: string | null): string => `

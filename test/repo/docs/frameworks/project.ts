@@ -10,7 +10,8 @@ import { startProcess } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { STALL_PROOF, start } from "../../../kit/started.ts";
 import { until } from "../../../kit/wait.ts";
-import { blocksOf, type CodeBlock, ROOT } from "../manual.ts";
+import { programsOf } from "../examples.ts";
+import { type CodeBlock, ROOT } from "../manual.ts";
 import { installedPython, killGroup } from "../test-program.ts";
 import { installPackages, type PackageSet } from "./install-packages.ts";
 
@@ -202,13 +203,13 @@ async function createProject(blocks: readonly CodeBlock[], set: PackageSet): Pro
   });
 }
 
-/** Returns a function that declares tests of the blocks with the comment `<!-- name -->`. Each test gets an empty project. */
+/** Returns a function that declares tests of the example with this name, and of its commands. Each test gets an empty project. */
 export function projectTests(
   page: string,
   name: string,
   set: PackageSet,
 ): (title: string, body: (project: Project) => Promise<void>) => void {
-  const blocks = blocksOf(page).filter((block) => block.name === name);
+  const blocks = programsOf(page).filter((block) => block.name === name);
   if (blocks.length === 0) throw new Error(`${page} has no program ${name}`);
   return (title, body) =>
     test(

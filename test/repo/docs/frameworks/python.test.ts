@@ -6,7 +6,7 @@ import type { Process } from "../../../kit/cli/process-kit.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
-import { blockWith } from "../shell.ts";
+import { ROOT } from "../manual.ts";
 import {
   expectToOutlastOutages,
   OUTAGES_TITLE,
@@ -18,7 +18,7 @@ import { outputOf, type Project, projectTests } from "./project.ts";
 const PAGE = "docs/guide/frameworks.md";
 
 describe("uvicorn", () => {
-  const test = projectTests(PAGE, "FastAPI", "python");
+  const test = projectTests(PAGE, "fastapi", "python");
   const startUvicorn = (project: Project, ...flags: string[]): Process =>
     project.start([project.commandWith("uvicorn"), "--port", project.port, ...flags].join(" "));
 
@@ -38,7 +38,7 @@ describe("uvicorn", () => {
 });
 
 describe("gunicorn and runserver", () => {
-  const test = projectTests(PAGE, "Django", "python");
+  const test = projectTests(PAGE, "django", "python");
 
   const URLS = `
 import os
@@ -124,7 +124,8 @@ urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False
       "--lease=5s",
     ]);
     // The service of the guide to owners, which attaches in `start`, and says which worker acts.
-    const service = blockWith("docs/guide/owners.md", "on_key=count", {
+    const service = await Bun.file(join(ROOT, "examples/owners/service.py")).text();
+    const edits = {
       "import hedgerow": "import hedgerow, os",
       "http://127.0.0.1:9090": url,
       "with hedgerow.attach": "def start():\n    node = hedgerow.attach",
@@ -133,11 +134,13 @@ urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False
       "node.wait_closed()": 'os.write(1, b"attached\\n")',
       "node.address": "str(os.getpid())",
       "return str(calls + 1)": 'return f"{calls + 1} at {os.getpid()}"',
-      "def drop(key, message):": 'def drop(key, message):\n    os.write(1, b"dropped\\n")',
-    });
+      "return str(cache": 'os.write(1, b"dropped\\n")\n    $&',
+    };
     await project.run("django-admin startproject mysite .");
     await project.addPageFiles();
     await project.edit("mysite/background.py", /.*/s, service);
+    for (const [old, replacement] of Object.entries(edits))
+      await project.edit("mysite/background.py", old, replacement);
     const server = await startGunicorn(project, "--preload");
     await project.untilPrinted(server, "attached\n".repeat(3));
 
@@ -181,7 +184,7 @@ urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False
 });
 
 describe("prefork", () => {
-  const test = projectTests(PAGE, "Celery", "python");
+  const test = projectTests(PAGE, "celery", "python");
 
   /** A task that needs no cluster, and a program that queues it for each character of a file. */
   const OWN_TASK = `

@@ -69,7 +69,10 @@ export class ClientMemory {
 
   hasCapacity(use: MemoryUse): boolean {
     const { limit, used } = this;
-    if (use === "responses" || use === "requests") return this.#total < limit * SHARES[use];
+    if (use === "responses") return this.#total < limit * SHARES.responses;
+    // Blocked writes may exceed the budget for some seconds, which must not stop all calls.
+    if (use === "requests")
+      return this.#total < limit || used.requests < limit * (SHARES.requests - SHARES.responses);
     return this.#total < limit && used.watches + used.streams < limit * SHARES[use];
   }
 

@@ -36,6 +36,13 @@ export class DirectResponse {
     return typeof written === "object" ? written : undefined;
   }
 
+  /** Drops the unsent bytes, and resets the stream. Bun prints the reason, and would add a stack trace to an Error. */
+  reset(reason: string): void {
+    const controller = this.#controller;
+    this.#controller = null;
+    controller?.close(reason as unknown as Error);
+  }
+
   /** Ends the body after the written bytes. */
   close(): void {
     this.#controller?.close();

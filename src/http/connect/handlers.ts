@@ -100,7 +100,16 @@ async function serve(
   const isShort = isUnary || isBatchMethod(spec.method);
   const isSmall = !isShort && spec.kind !== "client_streaming";
   const reservation = isShort ? reservationOf?.(request, server) : undefined;
-  const call = openCall(
+  const direct = new DirectResponse(() => call.run.leave());
+  // Clients take a closed connection for a fault of the network, and resume. But other streams may keep it open.
+  const cut = (attempt: number): void => {
+    if (attempt === 1) server.timeout(request, QUIET_SECONDS);
+    else
+      direct.reset(
+        `${spec.method.name} was reset, since its client does not read and memory is short`,
+      );
+  };
+  const call: OpenCall = openCall(
     {
       ...type,
       spec,
@@ -112,7 +121,7 @@ async function serve(
       values: contextOf?.(request, server) ?? createContextValues(),
       reservation,
       onRequestReceived: () => server.timeout(request, 0), // a quiet stream stays open
-      cut: () => server.timeout(request, QUIET_SECONDS),
+      cut,
     },
     options,
   );
@@ -122,7 +131,7 @@ async function serve(
   if (!isUnary) call.context.responseHeader.set("x-accel-buffering", "no");
   // A stop ends this stream and closes its connection together, so the client must not send its next request there.
   if (ENDLESS_STREAM.test(spec.method.name)) call.context.responseHeader.set("connection", "close");
-  return answer(call, type, reservation);
+  return answer(call, direct, type, reservation);
 }
 
 type OpenCall = ReturnType<typeof openCall>;
@@ -130,10 +139,10 @@ type OpenCall = ReturnType<typeof openCall>;
 /** Responds when the first reply is ready. */
 async function answer(
   { run, context, reply }: OpenCall,
+  direct: DirectResponse,
   { protocol, format }: MediaType,
   reservation: ReplyReservation | undefined,
 ): Promise<Response> {
-  const direct = new DirectResponse(() => run.leave());
   void reply(direct.opened, (bytes) => direct.write(bytes)).then((error) => {
     reservation?.release();
     void direct.write(endOf(protocol, context.responseTrailer, error)); // `close` sends it

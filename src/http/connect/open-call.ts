@@ -8,6 +8,7 @@ import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import type { MessageWires } from "../../rpc/message-wire.ts";
 import { REPLY_RESERVATION, type ReplyReservation } from "../../rpc/unsent-replies.ts";
 import { type Format, pathOf } from "../../rpc/server.ts";
+import type { ResumableStream } from "../memory/blocked-streams.ts";
 import type { CallMeters } from "../memory/call-meters.ts";
 import { StreamCodec } from "./stream-codec.ts";
 import { CallContext } from "./call-context.ts";
@@ -59,8 +60,7 @@ interface ClientRequest extends MediaType {
   readonly reservation?: ReplyReservation | undefined;
   /** Called when the single request has arrived, or at once for a stream of requests. */
   readonly onRequestReceived?: () => void;
-  /** Drops the bytes that a stalled client has not read, if necessary with their connection. */
-  readonly cut: () => void;
+  readonly cut: ResumableStream["cut"];
 }
 
 /**

@@ -3,26 +3,25 @@ import type { HedgerowError } from "../../errors.ts";
 import { CHECK_INTERVAL_MS } from "../../rpc/unsent-replies.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 
-/** Checks for which a write may stay blocked, and again between the end of its stream and that of its connection. */
+/** Checks for which a write may stay blocked, and again before each attempt to drop its bytes. */
 export const STALLED_CHECKS = 5;
 /** Bytes that a connection buffers for a stream before it blocks a write. */
 const BUFFERED_BYTES = 64 * 1024;
-/** A blocked response is in the connection's buffer, and its handler still has the original. */
-const COPIES = 2;
 
 /** A stream that its client can continue elsewhere. */
 export interface ResumableStream {
   /** Ends the handler. The client gets the error after the buffered bytes. */
   abort(error: HedgerowError): void;
-  /** Drops the buffered bytes, if necessary with their connection. */
-  cut(): void;
+  /** Drops the buffered bytes, if necessary with their connection. Attempts count from 1, until one succeeds. */
+  cut(attempt: number): void;
 }
 
 interface BlockedWrite {
   readonly stream: ResumableStream;
   /** Counted in place of time, since this process may have been suspended between two checks. */
   checks: number;
-  isAborted: boolean;
+  /** Calls of `abort` and `cut` so far. */
+  attempts: number;
 }
 
 /** Counts the writes that wait for their clients. Ends stalled streams, but only while other work lacks memory. */
@@ -37,8 +36,8 @@ export class BlockedStreams {
 
   /** Counts a write until `sent` settles. `stream` is null for a stream that must not be ended. */
   add(sent: Promise<unknown>, length: number, stream: ResumableStream | null): void {
-    const bytes = BUFFERED_BYTES + COPIES * length;
-    const write = stream && { stream, checks: 0, isAborted: false };
+    const bytes = BUFFERED_BYTES + length;
+    const write = stream && { stream, checks: 0, attempts: 0 };
     this.memory.take("responses", bytes);
     if (write !== null) this.#writes.add(write);
     this.#updateTimer();
@@ -64,9 +63,9 @@ export class BlockedStreams {
     const isShort = this.memory.wasShortWithin(2 * CHECK_INTERVAL_MS);
     for (const write of this.#writes) {
       if (++write.checks <= STALLED_CHECKS || !isShort) continue;
-      if (write.isAborted) write.stream.cut();
+      if (write.attempts > 0) write.stream.cut(write.attempts);
       else write.stream.abort(this.memory.refusalError());
-      write.isAborted = true;
+      write.attempts++;
       write.checks = 0;
     }
     this.#updateTimer();

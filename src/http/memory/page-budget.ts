@@ -8,6 +8,8 @@ export const MAX_STREAM_PAGE_BYTES = 64 * 1024 * 1024;
 const SMALL_PAGE_BYTES = 1024;
 /** Memory of a row beside its key and value. */
 const ROW_BYTES = 256;
+/** A page is soon encoded into its connection's buffer too, and that write cannot wait. */
+const COPIES = 2;
 
 /** Bytes that a budget counts once, for all watchers that have shared the read. */
 interface CountedPage {
@@ -91,7 +93,7 @@ export class PageBudget implements MemoryWaiter {
   }
 
   get #hasCapacity(): boolean {
-    return this.#bytes < Math.min(MAX_STREAM_PAGE_BYTES, this.memory.streamBytes);
+    return this.#bytes < Math.min(MAX_STREAM_PAGE_BYTES, this.memory.streamBytes / COPIES);
   }
 
   /** Returns null if the page must wait. It may have grown since its reservation, and a busy key's page always has. */
@@ -116,7 +118,7 @@ export class PageBudget implements MemoryWaiter {
     const page = { lastRow, bytes, holders: 1 };
     if (lastRow !== null) this.#byLastRow.set(lastRow, page);
     this.#bytes += bytes;
-    this.memory.take("responses", bytes);
+    this.memory.take("responses", COPIES * bytes);
     return page;
   }
 
@@ -124,7 +126,7 @@ export class PageBudget implements MemoryWaiter {
     if (page !== null && --page.holders === 0) {
       if (page.lastRow !== null) this.#byLastRow.delete(page.lastRow);
       this.#bytes -= page.bytes;
-      this.memory.release("responses", page.bytes);
+      this.memory.release("responses", COPIES * page.bytes);
     }
     this.onCapacity();
   }

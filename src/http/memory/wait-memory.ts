@@ -8,7 +8,7 @@ const { acquireLock, acquireSemaphore, acquireRun } = HedgerowService.method;
 const MAY_WAIT: ReadonlySet<DescMethod> = new Set([acquireLock, acquireSemaphore, acquireRun]);
 
 /** Memory of a call that waits, with its entry in the queue. */
-const WAITER_BYTES = 12 * 1024;
+const WAITER_BYTES = 16 * 1024;
 
 /** The renewal of a lock has a token, and that of a permit does not wait. */
 interface AcquireRequest {

@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { Hedgerow } from "../../../../../src/hedgerow.ts";
 import { createClientApi } from "../../../../../src/http/api/client-api.ts";
 import { memoryNetwork } from "../../../../../src/peers/memory-network.ts";
+import { envelope } from "../../../../../src/rpc/envelopes.ts";
+import type { Clock } from "../../../../../src/runtime/runtime.ts";
 import { systemClock } from "../../../../../src/runtime/system.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { testFolder } from "../../../../kit/cli/process-kit.ts";
@@ -15,6 +17,7 @@ import {
   watchIdleKeys,
 } from "../../../../kit/http/memory-loads.ts";
 import { StallingClient } from "../../../../kit/http/stalling-client.ts";
+import { ManualClock } from "../../../../kit/manual-clock.ts";
 import { RecordingLogger } from "../../../../kit/rpc/nodes.ts";
 import { STALL_PROOF } from "../../../../kit/started.ts";
 import { failureOf, until } from "../../../../kit/wait.ts";
@@ -24,7 +27,7 @@ const MIB = 2 ** 20;
 const REFUSAL = "16 MiB of its container's memory limit of 160 MiB: raise that limit";
 
 /** A node that takes its container's limit for 160 MiB. */
-async function startSmallNode() {
+async function startSmallNode(clock: Clock = systemClock()) {
   using _limit = spyOn(process, "constrainedMemory").mockReturnValue(160 * MIB);
   const logger = new RecordingLogger();
   const store = `sqlite:${join(await testFolder(), "hedgerow.db")}`;
@@ -32,7 +35,7 @@ async function startSmallNode() {
   const node = await Hedgerow.start({ ...STALL_PROOF, ...options, address: "a:1" });
   atEnd(() => node.stop());
   await until("the node leads", () => node.isLeader);
-  const api = createClientApi(node, systemClock(), undefined, node.core);
+  const api = createClientApi(node, clock, undefined, node.core);
   const listeners = await ClientListeners.open(node, { api });
   atEnd(() => listeners[Symbol.asyncDispose]());
   const clients = new DisposableStack();
@@ -112,11 +115,36 @@ test("stalled feeds and single watches stay within the budget, and a client that
     return memory.wasShortWithin(0);
   });
   expect(memory.used.responses).toBeLessThan(1.5 * memory.limit);
-  await until("requests are admitted", () => memory.hasCapacity("requests"));
+  expect((await connect().call("Get", { key: "h/0" })).error).toBeUndefined();
+  await until(
+    "stalled streams have ended",
+    () => memory.refusals > 0 && memory.hasCapacity("responses"),
+  );
   await readHistories(connect().open("WatchFeed", feedOf(histories.keys)), histories);
   expect(`${await failureOf(readHistories(first, histories))}`).toContain(REFUSAL);
   await leaveAndExpectNoBytes();
 });
+
+test.each(["http", "grpc"] as const)(
+  "a stalled stream on a busy connection to the %s listener loses its buffer when memory is short",
+  async (listener) => {
+    const clock = new ManualClock();
+    const { node, listeners, memory } = await startSmallNode(clock);
+    await node.put("k", "x".repeat(MIB));
+    using client = new StallingClient(`http://${listeners[listener].address}`);
+    const type = listener === "grpc" ? "application/grpc+json" : "application/connect+json";
+    client
+      .request("WatchLog", { "content-type": type })
+      .end(envelope(Buffer.from('{"key":"k","fromId":""}')));
+    await until("the write is blocked", () => memory.used.responses > 3 * MIB);
+    await until("the stream holds nothing", () => {
+      memory.reportShortage();
+      clock.pass(1_000);
+      return memory.used.responses + memory.used.streams === 0;
+    });
+    expect(client.session.destroyed).toBe(false);
+  },
+);
 
 test.each([
   ["a feed's key", "WatchFeed", (key: string) => feedOf([key])],

@@ -44,7 +44,7 @@ func (c *Client) acquireAtOnce(ctx context.Context, what string, request request
 			requestCtx, cancel = context.WithDeadline(requestCtx, deadline)
 			defer cancel()
 		}
-		return request(requestCtx, policy{what: what, writes: true, endsEarly: true}, 0, waitID)
+		return request(requestCtx, policy{what: what, writes: true, firstAttemptTime: maxWait}, 0, waitID)
 	})
 	if err != nil {
 		return nil, err

@@ -26,8 +26,10 @@ type policy struct {
 	limit callLimit
 	// A closing client still makes the call: it renews or releases a claim, or is part of a call in progress.
 	allowedInClose bool
-	// With one address: whether a slow attempt gets hedges, or ends early as with several. Else it has all the time.
-	hasHedges, endsEarly bool
+	// With one address: whether a slow attempt gets hedges.
+	hasHedges bool
+	// With one address: the timeout of a first attempt without hedges, whose connection may be silent. Zero: all the time.
+	firstAttemptTime time.Duration
 	// Time for which the node may wait before it responds. Such a call tries each node once, while a whole wait fits.
 	wait time.Duration
 	// Deadline of a call with several requests, if its context has none. Zero: the client's timeout from now.

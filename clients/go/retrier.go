@@ -44,8 +44,11 @@ func (r *retrier) attemptTime() time.Duration {
 	if r.policy.atMostOnce {
 		return remaining
 	}
-	if len(r.client.endpoints) > 1 || r.policy.endsEarly {
+	if len(r.client.endpoints) > 1 {
 		return r.shareOf(remaining)
+	}
+	if r.attempt == 0 && r.policy.firstAttemptTime > 0 {
+		remaining = min(remaining, r.policy.firstAttemptTime)
 	}
 	return min(remaining, max(r.client.timeout, r.policy.wait+minAttemptTime))
 }

@@ -105,7 +105,8 @@ func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, er
 	}
 	waiting, endWait := context.WithTimeout(ctx, c.timeout)
 	defer endWait()
-	confirmation, err := callEndpoints(waiting, c, policy{what: "Subscribe", endsEarly: true}, s.awaitConfirmation)
+	p := policy{what: "Subscribe", firstAttemptTime: max(c.timeout/2, minAttemptTime)}
+	confirmation, err := callEndpoints(waiting, c, p, s.awaitConfirmation)
 	if err != nil {
 		s.close()
 		return nil, err

@@ -1,7 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { join } from "node:path";
 import { until } from "../../kit/wait.ts";
-import { blocksOf, ROOT } from "./manual.ts";
+import { ROOT } from "./manual.ts";
 import { testProgram } from "./test-program.ts";
 
 testProgram("README.md", "nightly", "runs its job, and ends at SIGTERM", async (page) => {
@@ -14,11 +14,16 @@ testProgram("README.md", "nightly", "runs its job, and ends at SIGTERM", async (
   expect(program.stdout).toMatch(/^report of \d{4}-\d\d-\d\d /);
 });
 
-testProgram("README.md", "orders", "prints the value that it wrote", async (page) => {
+testProgram("clients/node/README.md", "orders", "prints the value that it wrote", async (page) => {
   expect(await page.run()).toBe("42\n");
 });
 
-test("the README shows the program that it runs", async () => {
-  const shown = blocksOf("README.md").find(({ name }) => name === "orders")?.source;
-  expect(shown).toBe(await Bun.file(join(ROOT, "examples/orders.mjs")).text());
-});
+testProgram(
+  "clients/node/README.md",
+  "orders",
+  "examples/orders.mjs does the same",
+  async (page) => {
+    const example = await Bun.file(join(ROOT, "examples/orders.mjs")).text();
+    expect(await page.run({ edit: () => example })).toBe("42\n");
+  },
+);

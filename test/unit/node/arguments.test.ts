@@ -52,7 +52,10 @@ const CALLS: [(node: Untyped) => unknown, string][] = [
   [(n) => n.list("flags/"), "list: options are a string: give an object with"],
   [(n) => n.mirror({ prefix: "" }), "mirror: prefix is an object: give a string"],
   [(n) => n.mirror("", { onChange: true }), "mirror: onChange is a boolean: give a function"],
-  [(n) => n.watch("k", { timeoutMs: 5 }), 'watch: no option "timeoutMs": there are fromId, initial, signal'],
+  [
+    (n) => n.watch("k", { timeoutMs: 5 }),
+    'watch: no option "timeoutMs": there are fromId, initial, signal',
+  ],
   [(n) => n.send({ a: 1 }), "send: data is an object: give a string or a Uint8Array"],
   [(n) => n.send(new ArrayBuffer(8)), "send: data is an object: give a string or a Uint8Array"],
   [(n) => n.sendToLeader("x", { retries: "many" }), "sendToLeader: retries is a string"],

@@ -1,4 +1,9 @@
 // A fixed number of calls on three nodes and PostgreSQL, and counts of the rows that they leave.
+// `bun run accept --only lock-names` and `--only expiring-keys` log the tables' rows and bytes under load.
+//
+// The sizes in docs/operate/postgres.md are the growth of `pg_total_relation_size` divided by the count, on PostgreSQL 15.18 with new
+// tables, one node and random UUIDs as names: of both lock tables after each lock was acquired and released once, and of both log tables
+// after puts of 100 bytes with a ttl, and again just after their expiry. The last size includes the values, which are erased a minute later.
 import { Hedgerow, type HedgerowNode } from "../../src/index.ts";
 import { freePort } from "../kit/ports.ts";
 import { PostgresServer } from "../kit/postgres/server.ts";

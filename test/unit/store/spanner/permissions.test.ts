@@ -7,5 +7,5 @@ test("the guide gives nodes the permissions that doctor checks", async () => {
   const guide = await Bun.file(join(import.meta.dir, "../../../../docs/operate/spanner.md")).text();
   const [, permissions = ""] = /--permissions=(\S+)/.exec(guide) ?? [];
   expect(permissions.split(",").sort()).toEqual([...NODE_PERMISSIONS].sort());
-  expect(guide).toContain(`| nodes                          | \`${NODE_ROLE}\``);
+  expect(guide).toContain(`Nodes and \`schema apply\` need \`${NODE_ROLE}\``);
 });

@@ -1,5 +1,6 @@
 # PostgreSQL, two nodes and a small service on one machine: docs/operate/without-kubernetes.md
-# The secrets come from the file .env beside this one.
+# The secrets come from the file .env beside this one. They are variables, since Compose mounts a secret's file with its owner and mode,
+# and the image's user 65532 could not read a private one.
 
 x-node: &node
   build: ../..
@@ -20,7 +21,7 @@ x-node: &node
     interval: 5s
     timeout: 5s
     start_period: 60s
-  restart: unless-stopped
+  restart: unless-stopped # after a reboot Docker ignores depends_on, and a node exits if it starts before the database
   stop_grace_period: 30s # without its database, a node needs up to 20 s to stop
   read_only: true
   cap_drop: [ALL]

@@ -15,9 +15,13 @@ export const EXPORT_STORE = blockWith(PAGE, "export HEDGEROW_STORE");
 
 /** The guide's two programs with the library. */
 export const GUIDE_IMAGES = {
-  withHttp: libraryImage("with-http", blockWith(PAGE, 'listen: ":9090"')),
-  withProbes: libraryImage("with-probes", blockWith(PAGE, '"/readyz"')),
+  withHttp: libraryImage("with-http", await readExample("service.ts")),
+  withProbes: libraryImage("with-probes", await readExample("service-with-probes.ts")),
 };
+
+function readExample(name: string): Promise<string> {
+  return Bun.file(`${import.meta.dir}/../../examples/deploy/${name}`).text();
+}
 
 function libraryImage(name: string, source: string): Image {
   const files = [program("bun", process.execPath), bundleOfText(source, "/service.js", "bun")];

@@ -1,0 +1,16 @@
+// A service with the library. Needs the variables of `hedgerow k8s manifest --mode library --http`.
+import { Hedgerow } from "hedgerow";
+
+const node = await Hedgerow.start({
+  store: process.env.HEDGEROW_STORE,
+  lockName: process.env.HEDGEROW_LOCK_NAME,
+  name: process.env.HEDGEROW_NAME,
+  waitForStore: true,
+  http: {
+    listen: ":9090",
+    tokenFile: process.env.HEDGEROW_CLIENT_TOKEN_FILE,
+    hosts: process.env.HEDGEROW_HTTP_HOSTS,
+  },
+});
+
+Bun.serve({ port: 3000, fetch: () => new Response(`${node.leader} leads`) }); // your service

@@ -1,4 +1,5 @@
-import { HedgerowError } from "../errors.ts";
+import type { HedgerowError } from "../errors.ts";
+import { refusedAtStopError } from "../rpc/server.ts";
 import { isOpen } from "./access/access.ts";
 
 /** The header in which an attached process sends the id of its attachment. */
@@ -31,7 +32,6 @@ export class Dismissal {
   /** The error that sends a caller to another node; null if the call is served. */
   refusal(path: string, attachment: string | null | undefined): HedgerowError | null {
     if (!this.signal.aborted || isOpen(path) || this.spares(attachment)) return null;
-    // Not `stopped`, after which a client must assume that its call took effect.
-    return new HedgerowError("unavailable", "the node is stopping: call another node");
+    return refusedAtStopError();
   }
 }

@@ -43,7 +43,7 @@ export interface UnaryOptions {
   readonly byteRoutes?: Iterable<ByteRoute>;
   /** Counts the calls of `routes`. Default: not counted. */
   readonly traffic?: Traffic | undefined;
-  /** Fails incomplete and later requests with `stopped`. Default: never. */
+  /** Fails incomplete and later requests with `unavailable`. Default: never. */
   readonly shutdown?: AbortSignal | undefined;
   /** Limits the memory of requests. Default: no limit. */
   readonly meterOf?: ((path: string) => BodyMeter | undefined) | undefined;
@@ -147,7 +147,7 @@ class UnaryService {
     const meter = this.options.meterOf?.(route.path);
     try {
       if (route.traffic !== undefined) route.traffic.started++;
-      if (this.options.shutdown?.aborted) throw stoppedError();
+      if (this.options.shutdown?.aborted) throw refusedAtStopError();
       const timeoutMs = checkHeaders(request.headers, this.options);
       if (timeoutMs > LONG_CALL_MS) server.timeout(request, 0);
       const deadline = this.options.clock.now() + timeoutMs + LATE_MS;
@@ -298,7 +298,7 @@ export class CallInProgress implements ServedCall, Expiring {
 
   /** Fails a call whose request is still incomplete, since the server stops. */
   stop(): void {
-    if (!this.isWhole) this.#fail(stoppedError());
+    if (!this.isWhole) this.#fail(refusedAtStopError());
   }
 
   expire(): void {
@@ -311,6 +311,11 @@ export class CallInProgress implements ServedCall, Expiring {
 /** The error of a call whose handler has not ended at the deadline. */
 export function lateError(timeoutMs: number): HedgerowError {
   return new HedgerowError("timeout", `not done within ${Math.round(timeoutMs)} ms`);
+}
+
+/** The error of a call that has not begun. Not `stopped`, after which a client must assume that its call took effect. */
+export function refusedAtStopError(): HedgerowError {
+  return new HedgerowError("unavailable", "the node is stopping: call another node");
 }
 
 export function stoppedError(): HedgerowError {

@@ -89,6 +89,11 @@ export class CallContext implements HandlerContext, EventListenerObject {
     return this.#deadline === null ? undefined : this.#deadline - this.options.clock.now();
   }
 
+  /** From now on only the caller and the deadline end the call. */
+  ignoreShutdown(): void {
+    this.options.shutdown.removeEventListener("abort", this);
+  }
+
   /** Aborts the signal. Only the first reason counts. */
   abort(reason?: unknown): void {
     if (this.#ended !== null) return;

@@ -1,13 +1,14 @@
-import type { ContextValues, MethodImplSpec } from "@connectrpc/connect";
+import { ConnectError, type ContextValues, type MethodImplSpec } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
+import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Chunks } from "./chunks.ts";
-import { handlerError, toConnectError } from "../../rpc/errors.ts";
+import { fromConnectError, handlerError, toConnectError } from "../../rpc/errors.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import type { MessageWires } from "../../rpc/message-wire.ts";
 import { REPLY_RESERVATION, type ReplyReservation } from "../../rpc/unsent-replies.ts";
-import { type Format, pathOf } from "../../rpc/server.ts";
+import { type Format, pathOf, refusedAtStopError } from "../../rpc/server.ts";
 import type { ResumableStream } from "../memory/blocked-streams.ts";
 import type { CallMeters } from "../memory/call-meters.ts";
 import { StreamCodec } from "./stream-codec.ts";
@@ -53,7 +54,7 @@ interface ClientRequest extends MediaType {
   readonly headers: Headers;
   readonly chunks: Chunks;
   readonly caller: AbortSignal;
-  /** Ends the call with the signal's reason. */
+  /** Ends the call with the signal's reason. A unary call or a broadcast that has begun finishes. */
   readonly shutdown: AbortSignal;
   readonly values: ContextValues;
   /** Limits the replies that wait to be sent. Default: no limit. */
@@ -80,6 +81,7 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
     chunks.fail(error); // the handler gets the error instead of its request
   }
   const meter = options.meterOf?.(pathOf(method));
+  const endsByItself = spec.kind === "unary" || method === HedgerowService.method.broadcast;
   const context = new CallContext({
     meter,
     method,
@@ -88,7 +90,7 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
     requestHeader: headers,
     caller,
     shutdown,
-    onShutdown: (reason) => chunks.fail(reason),
+    onShutdown: (reason) => chunks.fail(endsByItself ? refusalError(reason) : reason),
     clock,
     timeoutMs,
     values:
@@ -107,7 +109,11 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
     meter,
   );
   const publicError = (error: unknown) => handlerError(error, method.name, logger);
-  const { onRequestReceived, cut } = request;
+  const { cut } = request;
+  const onRequestReceived = (): void => {
+    if (endsByItself) context.ignoreShutdown();
+    request.onRequestReceived?.();
+  };
   const run = new CallRunner({
     spec,
     requests,
@@ -172,4 +178,10 @@ export function timeoutOf({ protocol, headers }: RequestHead): number | undefine
     throw new HedgerowError("invalid_argument", message);
   }
   return Math.min(Number(digits) * UNIT_MS[unit as keyof typeof UNIT_MS], MAX_STREAM_TIMEOUT_MS);
+}
+
+/** The error of a call that `shutdown` ends before its request has arrived. */
+function refusalError(reason: unknown): HedgerowError {
+  const error = fromConnectError(ConnectError.from(reason));
+  return error.code === "stopped" ? refusedAtStopError() : error;
 }

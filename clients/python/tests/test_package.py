@@ -22,10 +22,6 @@ def run(*command: str | Path) -> None:
     subprocess.run(command, check=True)
 
 
-def test_the_program_is_that_of_the_manual() -> None:
-    assert PROGRAM in (ROOT / "docs/reference/clients.md").read_text()
-
-
 def test_the_version_is_that_of_the_wheel() -> None:
     project = tomllib.loads((ROOT / "clients/python/pyproject.toml").read_text())["project"]
     assert hedgerow.__version__ == project["version"]

@@ -70,13 +70,12 @@ const INSTALLS = [
   ...(LONG ? BY_NPM : []),
 ] as const;
 
-/** Runs the first program of docs/reference/clients.md on Node, against the installed package's `hedgerow dev`. */
+/** Runs examples/clients/tour.mjs on Node, against the installed package's `hedgerow dev`. */
 async function runExample(project: Project): Promise<void> {
   const { folder } = project;
   const command = [process.execPath, join(folder, "node_modules/.bin/hedgerow")];
   const [first, second] = await startDev(folder, command);
-  const page = await Bun.file(join(import.meta.dir, "../../../docs/reference/clients.md")).text();
-  const [, source = ""] = /```js\n(.*?)```/s.exec(page) ?? [];
+  const source = await Bun.file(join(import.meta.dir, "../../../examples/clients/tour.mjs")).text();
   expect(source.trimEnd().split("\n").length).toBeLessThanOrEqual(20);
   await project.write(
     "example.mjs",

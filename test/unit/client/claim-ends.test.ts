@@ -295,8 +295,7 @@ test("a client that closes gives `stopped` to a mirror's onError, and does not w
 
 test("the program of reference/clients.md ends cleanly at SIGTERM while it waits for its lock", async () => {
   const root = join(import.meta.dir, "../../..");
-  const [, source = ""] =
-    /```js\n(.*?)```/s.exec(await Bun.file(`${root}/docs/reference/clients.md`).text()) ?? [];
+  const source = await Bun.file(`${root}/examples/clients/tour.mjs`).text();
   const program = source.replaceAll(/http:\/\/127\.0\.0\.1:909\d/g, other.httpUrl ?? "");
   await using _ = await other.lock("orders").acquire();
   // The signal's listener runs only when the program waits.

@@ -2,6 +2,8 @@ import { expect, test } from "bun:test";
 import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { programsOf } from "../docs/examples.ts";
+import { PAGES } from "../docs/manual.ts";
 
 const root = join(import.meta.dir, "../../..");
 /** The options that `bun init` writes, without types of browsers. */
@@ -19,14 +21,11 @@ const OPTIONS = {
   noEmit: true,
 };
 
-/** The programs of the docs that use the library. */
-async function documentedPrograms(): Promise<string[]> {
-  const pages = await Array.fromAsync(new Bun.Glob("docs/**/*.md").scan(root));
-  const texts = await Promise.all(
-    ["README.md", ...pages].map((page) => Bun.file(join(root, page)).text()),
-  );
-  const programs = texts.flatMap((text) => [...text.matchAll(/^```ts\n(.*?)^```/gms)]);
-  return programs.flatMap(([, program = ""]) => (program.startsWith("import") ? [program] : []));
+/** The programs in TypeScript of the docs and their folders in examples/. */
+function documentedPrograms(): string[] {
+  return PAGES.flatMap(programsOf)
+    .filter(({ language, source }) => language === "ts" && /^import /m.test(source))
+    .map(({ source }) => source);
 }
 
 test("a project created by `bun init` passes the type check with the library and the programs of the docs, also with the types of browsers", async () => {
@@ -48,7 +47,7 @@ test("a project created by `bun init` passes the type check with the library and
     expect(wrong.code).not.toBe(0); // the check works
     const { code, said } = await check("export const node = await Hedgerow.start();\n");
     expect([code, said]).toEqual([0, expect.stringContaining("No type errors")]);
-    const programs = await documentedPrograms();
+    const programs = documentedPrograms();
     expect(programs.length).toBeGreaterThan(10);
     await Promise.all(programs.map((text, i) => writeFile(join(folder, `docs-${i}.ts`), text)));
     expect((await check("")).said).toContain("No type errors");

@@ -1,5 +1,6 @@
 // One trial of faults for the attached processes of all languages: attach-trial/DRIVER.md. attach-controls.test.ts has
 // its controls.
+// It checks promises 32 to 35. A holder reads the clock before its signal, so a pause cannot fake an overlap.
 import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
 import { conclusively, expectWithin } from "../kit/real-time.ts";

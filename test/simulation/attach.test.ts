@@ -1,3 +1,6 @@
+// Up to three processes at a node run the TypeScript client's code for attaching, each with its own clock rate. HTTP
+// and PostgreSQL's rules are not part of these runs. Messages that the network between nodes may have duplicated are
+// not counted.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { countGrantsFromResponse, releaseWithoutConfirmation } from "./attach/broken-rules.ts";
 import { PROCESS_FAULT_KINDS } from "./attach/process-faults.ts";

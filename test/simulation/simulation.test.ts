@@ -1,3 +1,7 @@
+// Five nodes under random faults, which hit the leader more often than others. The checkers judge promises 3 to 5 after
+// each event, 1, 2 and 26 at each commit, 9 at the end of each call, and the others at the end of the run. A run ends
+// at a simulated time, and fails if a simulated second has over a million events, so the machine's load changes no
+// result.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { cleanRun } from "./seeds.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "./timeout.ts";

@@ -1,3 +1,5 @@
+// A leader that is paused beyond its lease commits nothing afterwards. So this test pauses it within its lease, while
+// the conditions of waiting writes come true.
 import { expect, test } from "bun:test";
 import { untilConclusive } from "../../kit/real-time.ts";
 import { Cluster, type Node } from "../processes.ts";

@@ -1,4 +1,6 @@
 // Clusters on a PostgreSQL primary with a synchronous replica, whose backends and servers end.
+// A promotion may lose a version that a read has shown only if it appeared while the replica was down, and its put was
+// not acknowledged before the primary stopped. Reads of the accounts that span such a time are not checked.
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
 import { untilConclusive } from "../../kit/real-time.ts";

@@ -1,3 +1,6 @@
+// Clients record each call to compiled nodes under faults. The accounts' histories give the table's commits, so the
+// simulation's checkers judge transfers, lists and watches here too. Erasing a key's name takes an hour, so only the
+// simulation checks that.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

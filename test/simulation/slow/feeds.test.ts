@@ -1,3 +1,5 @@
+// Checks promises 8, 25, 38 and 39 through the feeds of two TypeScript clients, one behind a load balancer. Limits of a
+// few kilobytes make the clients remove items and drop unread responses.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { ItemStream } from "../../../src/client/transport/feed/item-stream.ts";
 import { expectFound } from "../control.ts";

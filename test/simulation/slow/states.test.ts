@@ -1,3 +1,7 @@
+// Nodes run the handlers in odd seeds, and attached processes in even seeds. After the faults the wall clocks jump
+// ahead until each alarm has fired or failed, so these runs do not check how late an alarm is. An early alarm is
+// excused within 35 s of a backward jump of its owner's clock, and the network duplicates no message to a key. Few
+// seeds need the fence: scenarios/late-steps.test.ts makes that race on purpose.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { StepHistory } from "../../kit/histories/step-history.ts";
 import { expectFound } from "../control.ts";

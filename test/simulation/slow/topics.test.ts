@@ -1,3 +1,4 @@
+// Publishers and subscribers under faults and rolling restarts. A listed member's message, or a gap, is due within 8 s.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { PublisherOrder } from "../../../src/topics/publisher-order.ts";
 import type { Publication } from "../../../src/topics/ring-wire.ts";

@@ -165,8 +165,8 @@ describe("docs/reference/protocol.md", () => {
 
   test("TypeScript", async () => {
     const client = JSON.stringify(join(root, "src/client/index.ts"));
-    // The block "schema client".
-    const program = (await example("TypeScript: the calls of the schema", "ts"))
+    const program = (await Bun.file(join(root, "examples/protocol/schema-client.mjs")).text())
+      .replaceAll("http://127.0.0.1:9090", follower.url)
       .replaceAll("http://127.0.0.1:9091", leader.url)
       .replace('"hedgerow-client"', client);
     const seen = await output([process.execPath, "-e", program]);

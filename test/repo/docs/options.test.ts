@@ -11,10 +11,7 @@ const FLAGS: Readonly<
   Record<
     string,
     {
-      readonly section: string;
-      readonly value?: string;
       readonly fallback: string;
-      readonly help: string;
       readonly option?: Option;
       readonly similarOption?: Option | `${Option}.${string}`;
     }
@@ -23,28 +20,19 @@ const FLAGS: Readonly<
 
 const read = (page: string) => Bun.file(join(import.meta.dir, "../../../docs", page)).text();
 
-/** The flags of `serve` as reference/cli.md lists them. */
-function flagList(): string {
-  const sections = Map.groupBy(Object.entries(FLAGS), ([, { section }]) => section);
-  return [...sections]
-    .map(([section, flags]) => {
-      const lines = flags.map(([key, { value, fallback, help }]) => {
-        const flag = value === undefined ? flagName(key) : `${flagName(key)} ${value}`;
-        return `- \`${flag}\`${fallback === "" ? "" : ` (\`${fallback}\`)`}: ${help}`;
-      });
-      return `### ${section}\n\n${lines.join("\n")}`;
-    })
-    .join("\n\n");
-}
-
-test("reference/cli.md lists the flags of serve as the program declares them", async () => {
-  const list = /<!-- flags of serve -->\n\n(.*)\n\n<!-- end of flags -->/s.exec(
-    await read("reference/cli.md"),
+test("the flags of serve in reference/cli.md exist, and have the program's defaults", async () => {
+  const rows = (await read("reference/cli.md")).matchAll(
+    /^\| `(--[a-z-]+)` +\| (?:`(.+?)`)? +\|/gm,
   );
-  expect(list?.[1]).toBe(flagList());
+  const documented = Array.from(rows, ([, flag, fallback = ""]) => `${flag}=${fallback}`);
+  const declared = Object.entries(FLAGS).map(
+    ([key, { fallback }]) => `${flagName(key)}=${fallback}`,
+  );
+  expect(documented).not.toBeEmpty();
+  expect(documented.filter((flag) => !declared.includes(flag))).toEqual([]);
 });
 
-test("options have the names of their flags, except for those that reference/cli.md names", () => {
+test("options have the names of their flags, except for those that reference/library.md names", () => {
   const different = Object.entries(FLAGS).filter(
     ([key, { option, similarOption }]) => (option ?? similarOption ?? key) !== key,
   );

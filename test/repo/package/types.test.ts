@@ -108,8 +108,7 @@ test(
     const packages = [await pack(project.folder), await packClient(project.folder)];
     const add = [process.execPath, "add", "--prefer-offline", "--omit=optional"];
     await project.run(...add, ...packages, ...compilers);
-    const page = await Bun.file(join(ROOT, "docs/reference/library.md")).text();
-    const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
+    const example = await Bun.file(join(ROOT, "examples/library/tour.ts")).text();
     await project.write("library.ts", example);
     await project.write("client.ts", CLIENT);
     await project.write("common.cts", COMMON_JS);

@@ -49,7 +49,7 @@ function missedVersions({ pod, events }: Service): string[] {
         violations.push(`the ${watch} watch got ${value} after ${previous} of ${key}`);
       latest.set(writer, Number(value));
     }
-    if (latest.get(pod) !== lastPut)
+    if ((latest.get(pod) ?? 0) !== lastPut)
       violations.push(`the ${watch} watch ended at ${latest.get(pod)} of ${lastPut}`);
   }
   return violations;

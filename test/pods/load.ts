@@ -5,8 +5,8 @@ import { startClient } from "./manual-steps.ts";
 
 export const LANGUAGES = ["Go", "Node", "Python"] as const;
 const CLIENT_PAUSE_MS = 100;
-/** Longer, since up to eight such pods run beside the clients. */
-const MEMBER_PAUSE_MS = 400;
+/** With eight attached services, shorter pauses are no light load for two cores. */
+export const ATTACHED_PAUSES_MS = { client: 400, service: 1_000 };
 /** The default lease of a lock, and a margin. */
 const BEYOND_LEASE_MS = 12_000;
 const SOURCES = "test/pods/services";
@@ -23,7 +23,7 @@ export const SERVICE_IMAGE = imageOf(
     program("node"),
     bundle(`${SOURCES}/service.ts`, "/app/service.mjs"),
   ],
-  [...START, "any", "attached", `${MEMBER_PAUSE_MS}`],
+  [...START, "any", "attached", `${ATTACHED_PAUSES_MS.service}`],
 );
 
 export const LIBRARY_IMAGE = imageOf(
@@ -74,9 +74,9 @@ export function servicesOf(namespace: Namespace): Service[] {
 }
 
 /** Starts a client of the Service in each language. Waits until each holds its lock, and both its watches work. */
-export async function startClients(namespace: Namespace): Promise<void> {
+export async function startClients(namespace: Namespace, pauseMs = CLIENT_PAUSE_MS): Promise<void> {
   for (const language of LANGUAGES) {
-    const command = [...START, language, "client", `${CLIENT_PAUSE_MS}`];
+    const command = [...START, language, "client", `${pauseMs}`];
     await startClient(namespace, `client-${language.toLowerCase()}`, SERVICE_IMAGE, command);
   }
   const isWorkingClient = ({ pod, events }: Service) =>

@@ -1,6 +1,8 @@
 import { expect } from "bun:test";
+import { cpus } from "node:os";
 import type { Namespace } from "./cluster/namespace.ts";
 import {
+  ATTACHED_PAUSES_MS,
   LANGUAGES,
   LIBRARY_IMAGE,
   SERVICE_IMAGE,
@@ -12,14 +14,19 @@ import { checkLoad, unreachedRunningMembers } from "./load-checks.ts";
 import { applyManifest, deployAttached, deployNodes } from "./manual-steps.ts";
 import { describeInPods } from "./scenario.ts";
 
+const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+
+/** Prints how long a step takes, and how busy the machine is. Pods without CPU time lose their leases. */
 async function timed(what: string, step: () => Promise<void>): Promise<void> {
   const startedAt = performance.now();
+  const idleBefore = idleMs();
   await step();
-  console.log(`${what}: ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+  const ms = performance.now() - startedAt;
+  const idleCores = (idleMs() - idleBefore) / ms;
+  console.log(`${what}: ${Math.round(ms / 1_000)} s, with ${idleCores.toFixed(1)} idle cores`);
 }
 
 async function rollOutAndScaleBesideClients(namespace: Namespace): Promise<void> {
-  await startClients(namespace);
   for (const round of [1, 2, 3]) await timed(`rollout ${round}`, () => namespace.rollOut());
   for (const replicas of [8, 1])
     await timed(`scaling to ${replicas}`, () => namespace.scale(replicas));
@@ -36,6 +43,7 @@ describeInPods("planned stops", (scenario) => {
     "with nodes in their own Deployment, three rollouts and scaling from 3 to 8 to 1 fail no call and lose no lock",
     async (namespace) => {
       await deployNodes(namespace);
+      await startClients(namespace);
       await rollOutAndScaleBesideClients(namespace);
       expectUndisturbedLoad(namespace);
     },
@@ -45,6 +53,7 @@ describeInPods("planned stops", (scenario) => {
     "with attached services, three rollouts and scaling from 3 to 8 to 1 fail no call and lose no lock",
     async (namespace) => {
       await deployAttached(namespace, SERVICE_IMAGE);
+      await startClients(namespace, ATTACHED_PAUSES_MS.client);
       await rollOutAndScaleBesideClients(namespace);
       await namespace.scale(0);
       expectUndisturbedLoad(namespace);

@@ -2,6 +2,8 @@ import { join } from "node:path";
 import type { Cluster } from "./cluster.ts";
 
 const DATA = "/run/postgresql/data";
+/** A hosted server does not share its CPU time with the kubelet. */
+const CGROUP = "/sys/fs/cgroup/cpu/database";
 const AS_POSTGRES = "setpriv --reuid postgres --regid postgres --clear-groups";
 
 /** The path of the server's root certificate on the cluster's machine. */
@@ -61,7 +63,9 @@ export class Database implements AsyncDisposable {
 
   async #control(verb: string): Promise<void> {
     await this.cluster.shell(
-      `${AS_POSTGRES} pg_ctl -s -D ${DATA} ${verb} &>>/var/log/${this.logFile}`,
+      `mkdir -p ${CGROUP}
+      echo $$ >${CGROUP}/cgroup.procs
+      ${AS_POSTGRES} pg_ctl -s -D ${DATA} ${verb} &>>/var/log/${this.logFile}`,
     );
   }
 }

@@ -1678,7 +1678,10 @@ interface KeyState<State extends object, Node = ClusterMember> {
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
 }
-/** One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. */
+/**
+ * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
+ * once the handler has ended.
+ */
 interface KeyStep<Node = ClusterMember> {
     readonly key: string;
     /** Number of the attempt of this message or alarm, from 1. */
@@ -1715,6 +1718,12 @@ interface KeyStep<Node = ClusterMember> {
 /**
  * Declares the handlers for the keys under a prefix, for the option `keyStates`. It returns its argument, and only infers
  * the type of the state from `initial`. Name the type, as in `keyState<Game>`, if a field starts as null or empty.
+ *
+ * A step fails, with an error that names the field, if the state breaks one of these rules:
+ * - It is plain JSON, without a `Map`, `Set`, `Date`, other class instance, bytes, `bigint` or `NaN`.
+ * - Each top-level field of `initial` stays and keeps its kind, such as number or array. Any field may become null, and a
+ *   field that starts as null takes any kind. Leave optional fields out of `initial`.
+ * - It has no stored integer that JavaScript would round. Programs in other languages must store such ids as strings.
  *
  * @example
  * const counters = keyState({
@@ -2133,7 +2142,14 @@ interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
      */
     serving(): Promise<void>;
     /**
-     * Leaves the cluster, releases the lease, ends calls and closes all resources. Idempotent.
+     * Leaves the cluster, releases the lease, ends calls and closes all resources. All calls of `stop` resolve at the end
+     * of the same stop.
+     *
+     * The node renews a lock or permit for up to 5 s while its work ends. Work is a function of `withLock` or `whileLocked`,
+     * and any claim that has `await using` or whose `signal` you have read, until its release. Work may still call the node,
+     * but acquires no further claim, and must not await `stop`.
+     *
+     * Each open mirror's `onError` gets `stopped`. The stop waits for no callback of a mirror.
      *
      * @example
      * await node.stop(); // other nodes take over at once
@@ -2373,6 +2389,10 @@ interface HedgerowOptions {
     /**
      * Memory for spilled records of this and other nodes: bytes, or a size such as "256MB" or "1GiB". Default: half of
      * the free memory at start.
+     *
+     * Records move to disk and to other nodes in segments of `maxRecordBytes`, and a store buffers up to three segments. If
+     * these exceed the limit, all stores together use up to 64 MiB more, and dozens of stores up to 128 MiB. A reader of
+     * remote records needs two segments, `at` up to five, and compression some memory.
      */
     readonly spillMemory?: number | string | undefined;
     /** Disk space for spilled records of this and other nodes. Default 1 GiB. */
@@ -2457,7 +2477,11 @@ interface HedgerowOptions {
      * program's own OpenTelemetry SDK, or else the URL in OTEL_EXPORTER_OTLP_ENDPOINT. Without any, nothing is traced.
      */
     readonly otlpEndpoint?: string | undefined;
-    /** Gets all log lines; `silentLogger` drops them. Default: warnings and errors go to stderr. */
+    /**
+     * Gets the log lines of all levels; `silentLogger` drops them. The first line names the store. Default: warnings and
+     * errors go to stderr, except those about `tls: "none"` and a spill directory in memory. A healthy start and stop then
+     * print nothing.
+     */
     readonly logger?: Logger | undefined;
     /** Handles messages of `send` while this node leads. Its context is the leader's fence. */
     readonly onSend?: Handler<SendContext<HedgerowNode>> | undefined;

@@ -24,7 +24,10 @@ export interface KeyState<State extends object, Node = ClusterMember> {
   readonly alarmTimeoutMs?: number | undefined;
 }
 
-/** One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. */
+/**
+ * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
+ * once the handler has ended.
+ */
 export interface KeyStep<Node = ClusterMember> {
   readonly key: string;
   /** Number of the attempt of this message or alarm, from 1. */

@@ -229,7 +229,14 @@ export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
    */
   serving(): Promise<void>;
   /**
-   * Leaves the cluster, releases the lease, ends calls and closes all resources. Idempotent.
+   * Leaves the cluster, releases the lease, ends calls and closes all resources. All calls of `stop` resolve at the end
+   * of the same stop.
+   *
+   * The node renews a lock or permit for up to 5 s while its work ends. Work is a function of `withLock` or `whileLocked`,
+   * and any claim that has `await using` or whose `signal` you have read, until its release. Work may still call the node,
+   * but acquires no further claim, and must not await `stop`.
+   *
+   * Each open mirror's `onError` gets `stopped`. The stop waits for no callback of a mirror.
    *
    * @example
    * await node.stop(); // other nodes take over at once

@@ -23,6 +23,16 @@ export type { HedgerowClient };
  * `return` ends the stream. Bidirectional streams need a fetch that streams its request body; browsers have none over
  * HTTP/1.1. Throws `invalid_argument` for invalid options.
  *
+ * - Requests have the schema's fields, which differ from the library's options. An unknown field or a wrong type fails
+ *   with `invalid_argument`, and nothing is sent. The oldest methods, such as `put`, instead warn once on the console if
+ *   they can drop the field or convert the value.
+ * - If an error names a leader that is in `addresses`, the client retries there. It reads a long history in pages.
+ * - `watchLog` and `watchPrefix` resume at the next address when their stream breaks or is silent for 12 s. `watchPrefix`
+ *   also leaves a node that has reported an `outage` for 8 s, and never yields a `partial` batch.
+ * - Node's fetch ends other streams with `outcome_unknown` after five idle minutes. Reopen the stream, or pass a `fetch`
+ *   with another `dispatcher`.
+ * - On Bun the client uses the environment's proxy. On other platforms, set a proxy in the `fetch` that you pass.
+ *
  * @example
  * const client = createClient({ addresses: ["http://127.0.0.1:9090", "http://127.0.0.1:9091"] });
  * await client.put({ key: "greeting", value: "hello" });

@@ -5,6 +5,12 @@ import type { KeyState } from "../api/key-states.ts";
  * Declares the handlers for the keys under a prefix, for the option `keyStates`. It returns its argument, and only infers
  * the type of the state from `initial`. Name the type, as in `keyState<Game>`, if a field starts as null or empty.
  *
+ * A step fails, with an error that names the field, if the state breaks one of these rules:
+ * - It is plain JSON, without a `Map`, `Set`, `Date`, other class instance, bytes, `bigint` or `NaN`.
+ * - Each top-level field of `initial` stays and keeps its kind, such as number or array. Any field may become null, and a
+ *   field that starts as null takes any kind. Leave optional fields out of `initial`.
+ * - It has no stored integer that JavaScript would round. Programs in other languages must store such ids as strings.
+ *
  * @example
  * const counters = keyState({
  *   initial: { count: 0 },

@@ -238,6 +238,9 @@ type HedgerowServiceClient interface {
 	// Returns versions of a key, newest first. Returns no entries for an unknown key.
 	//
 	// - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+	//
+	// Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+	// version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// Lists keys by prefix, in pages, without deleted keys. The pages may miss a key that is written while you read them.
 	Keys(context.Context, *KeysRequest) (*KeysResponse, error)
@@ -282,6 +285,10 @@ type HedgerowServiceClient interface {
 	//
 	// - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
 	// - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
+	//
+	// With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+	// database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+	// it has a subscription.
 	WatchLog(context.Context, *WatchLogRequest) (*connect.ServerStreamForClient[WatchLogResponse], error)
 	// Sends the keys with a prefix as List does, then each change in the order of the commits.
 	//
@@ -297,10 +304,15 @@ type HedgerowServiceClient interface {
 	// Sends the messages of a topic that are published from now on, through any node. The first response confirms the
 	// subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
 	// first response as a gap.
+	//
+	// A new stream at another node may repeat messages that you have received.
 	Subscribe(context.Context, *SubscribeRequest) (*connect.ServerStreamForClient[SubscribeResponse], error)
 	// Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
 	// response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
 	// again at its position later. If the stream breaks, all its items have ended.
+	//
+	// Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+	// and then ends the feed with `stopped`.
 	WatchFeed(context.Context, *WatchFeedRequest) (*connect.ServerStreamForClient[WatchFeedResponse], error)
 	// Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
 	// call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
@@ -322,6 +334,9 @@ type HedgerowServiceClient interface {
 	// - `already_held`: another stream uses this `hold`. Use a new UUID.
 	// - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
 	// - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+	//
+	// A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+	// later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
 	HoldLock(context.Context, *HoldLockRequest) (*connect.ServerStreamForClient[HoldLockResponse], error)
 	// For clients of an older release: new programs use AcquireSemaphore.
 	//
@@ -372,6 +387,8 @@ type HedgerowServiceClient interface {
 	// Ends the wait of the AcquireLock, AcquireSemaphore or AcquireRun with this `wait_id`, at any node. Keep that call
 	// open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
 	// lose a grant that is on its way. Safe to repeat.
+	//
+	// `canceled` comes later if the node must first release a grant itself.
 	CancelWait(context.Context, *CancelWaitRequest) (*CancelWaitResponse, error)
 	// Lists the locks and semaphores of the cluster, with their holders and waiters. The leader responds.
 	Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error)
@@ -414,14 +431,20 @@ type HedgerowServiceClient interface {
 	//
 	// - `not_found`: there is no such prefix.
 	// - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+	// - `unavailable`: a member did not respond.
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
 	//
 	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
 	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+	//
+	// Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+	// responses are empty, whatever the leader's release.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+	//
+	// An alarm that changes during the call is skipped.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
@@ -466,8 +489,11 @@ type HedgerowServiceClient interface {
 	// 4. Call FinishRun with the job's outcome, and return to step 1.
 	//
 	// An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+	// While the schedule is paused, the call returns only manual runs.
 	//
-	// - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+	//   - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+	//   - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+	//     second. A call with a `wait` of 0 instead succeeds without `declared`.
 	AcquireRun(context.Context, *AcquireRunRequest) (*AcquireRunResponse, error)
 	// Renews the lease of an attempt from AcquireRun.
 	//
@@ -477,6 +503,8 @@ type HedgerowServiceClient interface {
 	// Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
 	//
 	// - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+	//
+	// If the job is still running when your process stops, omit this call and let the lease expire.
 	FinishRun(context.Context, *FinishRunRequest) (*FinishRunResponse, error)
 	// Appends records to a spill store of this node. Creates the store if it does not exist. The response comes when all
 	// records are stored.
@@ -513,6 +541,10 @@ type HedgerowServiceClient interface {
 	//
 	// - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
 	// - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+	//
+	// Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+	// count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+	// stops, or whose tokens change, finishes the calls that have started.
 	BatchReads(context.Context, *BatchReadsRequest) (*connect.ServerStreamForClient[BatchReadsResponse], error)
 	// Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
 	BatchWrites(context.Context, *BatchWritesRequest) (*connect.ServerStreamForClient[BatchWritesResponse], error)
@@ -550,6 +582,8 @@ type HedgerowServiceClient interface {
 	// that know different members name different ones.
 	//
 	// - `not_enough_nodes`: fewer members than `count` own keys.
+	//
+	// The call needs no attachment.
 	LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error)
 }
 
@@ -1530,6 +1564,9 @@ type HedgerowServiceHandler interface {
 	// Returns versions of a key, newest first. Returns no entries for an unknown key.
 	//
 	// - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+	//
+	// Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+	// version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// Lists keys by prefix, in pages, without deleted keys. The pages may miss a key that is written while you read them.
 	Keys(context.Context, *KeysRequest) (*KeysResponse, error)
@@ -1574,6 +1611,10 @@ type HedgerowServiceHandler interface {
 	//
 	// - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
 	// - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
+	//
+	// With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+	// database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+	// it has a subscription.
 	WatchLog(context.Context, *WatchLogRequest, *connect.ServerStream[WatchLogResponse]) error
 	// Sends the keys with a prefix as List does, then each change in the order of the commits.
 	//
@@ -1589,10 +1630,15 @@ type HedgerowServiceHandler interface {
 	// Sends the messages of a topic that are published from now on, through any node. The first response confirms the
 	// subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
 	// first response as a gap.
+	//
+	// A new stream at another node may repeat messages that you have received.
 	Subscribe(context.Context, *SubscribeRequest, *connect.ServerStream[SubscribeResponse]) error
 	// Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
 	// response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
 	// again at its position later. If the stream breaks, all its items have ended.
+	//
+	// Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+	// and then ends the feed with `stopped`.
 	WatchFeed(context.Context, *WatchFeedRequest, *connect.ServerStream[WatchFeedResponse]) error
 	// Adds items to a feed, and removes others. Any node takes the call, with the token that opened the feed. Send one
 	// call at a time. An item that is refused gets a `failure` in the feed. After any error of this call, close the feed.
@@ -1614,6 +1660,9 @@ type HedgerowServiceHandler interface {
 	// - `already_held`: another stream uses this `hold`. Use a new UUID.
 	// - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
 	// - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+	//
+	// A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+	// later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
 	HoldLock(context.Context, *HoldLockRequest, *connect.ServerStream[HoldLockResponse]) error
 	// For clients of an older release: new programs use AcquireSemaphore.
 	//
@@ -1664,6 +1713,8 @@ type HedgerowServiceHandler interface {
 	// Ends the wait of the AcquireLock, AcquireSemaphore or AcquireRun with this `wait_id`, at any node. Keep that call
 	// open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
 	// lose a grant that is on its way. Safe to repeat.
+	//
+	// `canceled` comes later if the node must first release a grant itself.
 	CancelWait(context.Context, *CancelWaitRequest) (*CancelWaitResponse, error)
 	// Lists the locks and semaphores of the cluster, with their holders and waiters. The leader responds.
 	Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error)
@@ -1706,14 +1757,20 @@ type HedgerowServiceHandler interface {
 	//
 	// - `not_found`: there is no such prefix.
 	// - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+	// - `unavailable`: a member did not respond.
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
 	//
 	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
 	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+	//
+	// Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+	// responses are empty, whatever the leader's release.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+	//
+	// An alarm that changes during the call is skipped.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
@@ -1758,8 +1815,11 @@ type HedgerowServiceHandler interface {
 	// 4. Call FinishRun with the job's outcome, and return to step 1.
 	//
 	// An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+	// While the schedule is paused, the call returns only manual runs.
 	//
-	// - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+	//   - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+	//   - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+	//     second. A call with a `wait` of 0 instead succeeds without `declared`.
 	AcquireRun(context.Context, *AcquireRunRequest) (*AcquireRunResponse, error)
 	// Renews the lease of an attempt from AcquireRun.
 	//
@@ -1769,6 +1829,8 @@ type HedgerowServiceHandler interface {
 	// Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
 	//
 	// - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+	//
+	// If the job is still running when your process stops, omit this call and let the lease expire.
 	FinishRun(context.Context, *FinishRunRequest) (*FinishRunResponse, error)
 	// Appends records to a spill store of this node. Creates the store if it does not exist. The response comes when all
 	// records are stored.
@@ -1805,6 +1867,10 @@ type HedgerowServiceHandler interface {
 	//
 	// - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
 	// - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+	//
+	// Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+	// count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+	// stops, or whose tokens change, finishes the calls that have started.
 	BatchReads(context.Context, *BatchReadsRequest, *connect.ServerStream[BatchReadsResponse]) error
 	// Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
 	BatchWrites(context.Context, *BatchWritesRequest, *connect.ServerStream[BatchWritesResponse]) error
@@ -1842,6 +1908,8 @@ type HedgerowServiceHandler interface {
 	// that know different members name different ones.
 	//
 	// - `not_enough_nodes`: fewer members than `count` own keys.
+	//
+	// The call needs no attachment.
 	LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error)
 }
 

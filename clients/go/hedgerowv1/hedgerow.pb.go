@@ -3939,6 +3939,8 @@ type PublishRequest struct {
 	Publisher string `protobuf:"bytes,2,opt,name=publisher,proto3" json:"publisher,omitempty"`
 	// With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
 	// Send one request at a time.
+	//
+	// A request that certainly had no effect leaves its number to the next, since a skipped number causes a gap.
 	Sequence      uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4358,12 +4360,15 @@ type isWatchFeedResponse_Event interface {
 }
 
 type WatchFeedResponse_Feed struct {
-	// The id of the feed, in the first response.
+	// The id of the feed, in the first response. Do not parse it.
 	Feed string `protobuf:"bytes,2,opt,name=feed,proto3,oneof"`
 }
 
 type WatchFeedResponse_Opened struct {
 	// The node has started these items, as the headers of a stream would say. It precedes their responses.
+	//
+	// It may come before or after the response of ChangeFeed. It does not fix the position of a key's watch: to get
+	// every version after a read, give that read's id as `from_id`.
 	Opened *FeedItemsOpened `protobuf:"bytes,3,opt,name=opened,proto3,oneof"`
 }
 
@@ -4380,7 +4385,7 @@ type WatchFeedResponse_Topic struct {
 }
 
 type WatchFeedResponse_Failure struct {
-	// These items have ended, or were refused.
+	// These items have ended, or were refused. A refused item gets no `opened`.
 	Failure *FeedFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof"`
 }
 
@@ -4490,6 +4495,9 @@ type FeedItem struct {
 	// Greater than 0, and than all earlier ids of this feed. The node ignores any other item as a repetition.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+	//
+	// A `timed` item has its own heartbeats. Its `elapsed` counts from the start of the feed, so even its first response
+	// can show a backlog. Any other prefix repeats an `outage` every 8 seconds.
 	//
 	// Types that are valid to be assigned to Request:
 	//
@@ -5335,6 +5343,8 @@ type AcquireSemaphoreRequest struct {
 	Wait *durationpb.Duration `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`
 	// A UUID for this permit, maximum 58 characters. Send the same `hold` in renewals. Callers with the same `owner` and
 	// another `hold` fail with `already_held`. Empty: all callers with the same `owner` share its permit.
+	//
+	// Without a `hold`, the renewal of a revoked permit counts as a new request.
 	Hold string `protobuf:"bytes,5,opt,name=hold,proto3" json:"hold,omitempty"`
 	// Time that you have already waited in earlier calls. The node restores your position in the queue.
 	Waited *durationpb.Duration `protobuf:"bytes,6,opt,name=waited,proto3" json:"waited,omitempty"`
@@ -9502,6 +9512,8 @@ type BatchedResult_Error struct {
 type BatchedResult_SendAlone struct {
 	// The call had no effect. Send it as its own method, at once: it must wait, its response is too large for a batch,
 	// or this batch method does not carry its method.
+	//
+	// A Get with a `limit` other than 0 or 1 always has this result.
 	SendAlone bool `protobuf:"varint,4,opt,name=send_alone,json=sendAlone,proto3,oneof"`
 }
 
@@ -9578,6 +9590,8 @@ type AttachRequest struct {
 	// Name of the process in the node's log and status, such as its host and process id. Maximum 256 bytes.
 	Process string `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"`
 	// The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
+	//
+	// On a node without shards, Attach with such handlers fails with `not_supported`.
 	StateHandlers *StateHandlers `protobuf:"bytes,2,opt,name=state_handlers,json=stateHandlers,proto3" json:"state_handlers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10820,6 +10834,8 @@ type DeliveryResult struct {
 	// With `failure`: the handler has rejected the message, and the sender gets `rejected`. An older node ignores this.
 	Rejection *Rejection `protobuf:"bytes,5,opt,name=rejection,proto3" json:"rejection,omitempty"`
 	// With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
+	//
+	// A missing or invalid change fails the step, and nothing is stored.
 	Change        *StepChange `protobuf:"bytes,6,opt,name=change,proto3" json:"change,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

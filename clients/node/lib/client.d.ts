@@ -1375,7 +1375,10 @@ interface KeyState<State extends object, Node = ClusterMember> {
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
 }
-/** One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. */
+/**
+ * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
+ * once the handler has ended.
+ */
 interface KeyStep<Node = ClusterMember> {
     readonly key: string;
     /** Number of the attempt of this message or alarm, from 1. */
@@ -1484,6 +1487,12 @@ declare function jsonOf<T = unknown>(data: Bytes): T;
 /**
  * Declares the handlers for the keys under a prefix, for the option `keyStates`. It returns its argument, and only infers
  * the type of the state from `initial`. Name the type, as in `keyState<Game>`, if a field starts as null or empty.
+ *
+ * A step fails, with an error that names the field, if the state breaks one of these rules:
+ * - It is plain JSON, without a `Map`, `Set`, `Date`, other class instance, bytes, `bigint` or `NaN`.
+ * - Each top-level field of `initial` stays and keeps its kind, such as number or array. Any field may become null, and a
+ *   field that starts as null takes any kind. Leave optional fields out of `initial`.
+ * - It has no stored integer that JavaScript would round. Programs in other languages must store such ids as strings.
  *
  * @example
  * const counters = keyState({
@@ -3279,6 +3288,8 @@ type PublishRequest = Message<"hedgerow.v1.PublishRequest"> & {
      * With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
      * Send one request at a time.
      *
+     * A request that certainly had no effect leaves its number to the next, since a skipped number causes a gap.
+     *
      * @generated from field: uint64 sequence = 3;
      */
     sequence: bigint;
@@ -3394,7 +3405,7 @@ type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
      */
     event: {
         /**
-         * The id of the feed, in the first response.
+         * The id of the feed, in the first response. Do not parse it.
          *
          * @generated from field: string feed = 2;
          */
@@ -3403,6 +3414,9 @@ type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
     } | {
         /**
          * The node has started these items, as the headers of a stream would say. It precedes their responses.
+         *
+         * It may come before or after the response of ChangeFeed. It does not fix the position of a key's watch: to get
+         * every version after a read, give that read's id as `from_id`.
          *
          * @generated from field: hedgerow.v1.FeedItemsOpened opened = 3;
          */
@@ -3428,7 +3442,7 @@ type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
         case: "topic";
     } | {
         /**
-         * These items have ended, or were refused.
+         * These items have ended, or were refused. A refused item gets no `opened`.
          *
          * @generated from field: hedgerow.v1.FeedFailure failure = 7;
          */
@@ -3485,6 +3499,9 @@ type FeedItem = Message<"hedgerow.v1.FeedItem"> & {
     id: number;
     /**
      * `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+     *
+     * A `timed` item has its own heartbeats. Its `elapsed` counts from the start of the feed, so even its first response
+     * can show a backlog. Any other prefix repeats an `outage` every 8 seconds.
      *
      * @generated from oneof hedgerow.v1.FeedItem.request
      */
@@ -3869,6 +3886,8 @@ type AcquireSemaphoreRequest = Message<"hedgerow.v1.AcquireSemaphoreRequest"> & 
     /**
      * A UUID for this permit, maximum 58 characters. Send the same `hold` in renewals. Callers with the same `owner` and
      * another `hold` fail with `already_held`. Empty: all callers with the same `owner` share its permit.
+     *
+     * Without a `hold`, the renewal of a revoked permit counts as a new request.
      *
      * @generated from field: string hold = 5;
      */
@@ -5583,6 +5602,8 @@ type BatchedResult = Message<"hedgerow.v1.BatchedResult"> & {
          * The call had no effect. Send it as its own method, at once: it must wait, its response is too large for a batch,
          * or this batch method does not carry its method.
          *
+         * A Get with a `limit` other than 0 or 1 always has this result.
+         *
          * @generated from field: bool send_alone = 4;
          */
         value: boolean;
@@ -5635,6 +5656,8 @@ type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
     process: string;
     /**
      * The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
+     *
+     * On a node without shards, Attach with such handlers fails with `not_supported`.
      *
      * @generated from field: hedgerow.v1.StateHandlers state_handlers = 2;
      */
@@ -6281,6 +6304,8 @@ type DeliveryResult = Message<"hedgerow.v1.DeliveryResult"> & {
     /**
      * With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
      *
+     * A missing or invalid change fails the step, and nothing is stored.
+     *
      * @generated from field: hedgerow.v1.StepChange change = 6;
      */
     change?: StepChange | undefined;
@@ -6545,6 +6570,9 @@ declare const DeliveryKindSchema: GenEnum<DeliveryKind>;
  * A unary call without a deadline ends after twice the cluster's lease, minimum 10 seconds. A Broadcast without a
  * deadline ends after 10 seconds. Other streams have no default deadline.
  *
+ * Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
+ * ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+ *
  * @generated from service hedgerow.v1.HedgerowService
  */
 declare const HedgerowService: GenService<{
@@ -6618,6 +6646,9 @@ declare const HedgerowService: GenService<{
      * Returns versions of a key, newest first. Returns no entries for an unknown key.
      *
      * - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+     *
+     * Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+     * version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.Get
      */
@@ -6743,6 +6774,10 @@ declare const HedgerowService: GenService<{
      * - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
      * - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
      *
+     * With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+     * database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+     * it has a subscription.
+     *
      * @generated from rpc hedgerow.v1.HedgerowService.WatchLog
      */
     watchLog: {
@@ -6782,6 +6817,8 @@ declare const HedgerowService: GenService<{
      * subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
      * first response as a gap.
      *
+     * A new stream at another node may repeat messages that you have received.
+     *
      * @generated from rpc hedgerow.v1.HedgerowService.Subscribe
      */
     subscribe: {
@@ -6793,6 +6830,9 @@ declare const HedgerowService: GenService<{
      * Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
      * response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
      * again at its position later. If the stream breaks, all its items have ended.
+     *
+     * Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+     * and then ends the feed with `stopped`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.WatchFeed
      */
@@ -6830,6 +6870,9 @@ declare const HedgerowService: GenService<{
      * - `already_held`: another stream uses this `hold`. Use a new UUID.
      * - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
      * - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+     *
+     * A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+     * later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.HoldLock
      */
@@ -6937,6 +6980,8 @@ declare const HedgerowService: GenService<{
      * open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
      * lose a grant that is on its way. Safe to repeat.
      *
+     * `canceled` comes later if the node must first release a grant itself.
+     *
      * @generated from rpc hedgerow.v1.HedgerowService.CancelWait
      */
     cancelWait: {
@@ -7042,6 +7087,7 @@ declare const HedgerowService: GenService<{
      *
      * - `not_found`: there is no such prefix.
      * - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+     * - `unavailable`: a member did not respond.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RemoveStatePrefix
      */
@@ -7065,6 +7111,9 @@ declare const HedgerowService: GenService<{
     /**
      * Returns a page of the stored alarms of all state prefixes, in the order of their keys.
      *
+     * Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+     * responses are empty, whatever the leader's release.
+     *
      * @generated from rpc hedgerow.v1.HedgerowService.Alarms
      */
     alarms: {
@@ -7074,6 +7123,8 @@ declare const HedgerowService: GenService<{
     };
     /**
      * Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+     *
+     * An alarm that changes during the call is skipped.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RetryAlarms
      */
@@ -7174,8 +7225,11 @@ declare const HedgerowService: GenService<{
      * 4. Call FinishRun with the job's outcome, and return to step 1.
      *
      * An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+     * While the schedule is paused, the call returns only manual runs.
      *
      * - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+     * - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+     *   second. A call with a `wait` of 0 instead succeeds without `declared`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AcquireRun
      */
@@ -7201,6 +7255,8 @@ declare const HedgerowService: GenService<{
      * Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
      *
      * - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+     *
+     * If the job is still running when your process stops, omit this call and let the lease expire.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.FinishRun
      */
@@ -7277,6 +7333,10 @@ declare const HedgerowService: GenService<{
      *
      * - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
      * - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+     *
+     * Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+     * count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+     * stops, or whose tokens change, finishes the calls that have started.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.BatchReads
      */
@@ -7378,6 +7438,8 @@ declare const HedgerowService: GenService<{
      * that know different members name different ones.
      *
      * - `not_enough_nodes`: fewer members than `count` own keys.
+     *
+     * The call needs no attachment.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.LookUpSharder
      */
@@ -7885,6 +7947,16 @@ type MethodExamples = {
  * Creates a client for browsers, Node, Deno and Bun. All errors are HedgerowErrors. Leaving a stream by `break` or
  * `return` ends the stream. Bidirectional streams need a fetch that streams its request body; browsers have none over
  * HTTP/1.1. Throws `invalid_argument` for invalid options.
+ *
+ * - Requests have the schema's fields, which differ from the library's options. An unknown field or a wrong type fails
+ *   with `invalid_argument`, and nothing is sent. The oldest methods, such as `put`, instead warn once on the console if
+ *   they can drop the field or convert the value.
+ * - If an error names a leader that is in `addresses`, the client retries there. It reads a long history in pages.
+ * - `watchLog` and `watchPrefix` resume at the next address when their stream breaks or is silent for 12 s. `watchPrefix`
+ *   also leaves a node that has reported an `outage` for 8 s, and never yields a `partial` batch.
+ * - Node's fetch ends other streams with `outcome_unknown` after five idle minutes. Reopen the stream, or pass a `fetch`
+ *   with another `dispatcher`.
+ * - On Bun the client uses the environment's proxy. On other platforms, set a proxy in the `fetch` that you pass.
  *
  * @example
  * const client = createClient({ addresses: ["http://127.0.0.1:9090", "http://127.0.0.1:9091"] });

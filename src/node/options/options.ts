@@ -147,6 +147,10 @@ export interface HedgerowOptions {
   /**
    * Memory for spilled records of this and other nodes: bytes, or a size such as "256MB" or "1GiB". Default: half of
    * the free memory at start.
+   *
+   * Records move to disk and to other nodes in segments of `maxRecordBytes`, and a store buffers up to three segments. If
+   * these exceed the limit, all stores together use up to 64 MiB more, and dozens of stores up to 128 MiB. A reader of
+   * remote records needs two segments, `at` up to five, and compression some memory.
    */
   readonly spillMemory?: number | string | undefined;
   /** Disk space for spilled records of this and other nodes. Default 1 GiB. */
@@ -233,7 +237,11 @@ export interface HedgerowOptions {
    * program's own OpenTelemetry SDK, or else the URL in OTEL_EXPORTER_OTLP_ENDPOINT. Without any, nothing is traced.
    */
   readonly otlpEndpoint?: string | undefined;
-  /** Gets all log lines; `silentLogger` drops them. Default: warnings and errors go to stderr. */
+  /**
+   * Gets the log lines of all levels; `silentLogger` drops them. The first line names the store. Default: warnings and
+   * errors go to stderr, except those about `tls: "none"` and a spill directory in memory. A healthy start and stop then
+   * print nothing.
+   */
   readonly logger?: Logger | undefined;
   /** Handles messages of `send` while this node leads. Its context is the leader's fence. */
   readonly onSend?: Handler<SendContext<HedgerowNode>> | undefined;

@@ -2073,6 +2073,8 @@ export type PublishRequest = Message<"hedgerow.v1.PublishRequest"> & {
    * With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
    * Send one request at a time.
    *
+   * A request that certainly had no effect leaves its number to the next, since a skipped number causes a gap.
+   *
    * @generated from field: uint64 sequence = 3;
    */
   sequence: bigint;
@@ -2211,7 +2213,7 @@ export type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
    */
   event: {
     /**
-     * The id of the feed, in the first response.
+     * The id of the feed, in the first response. Do not parse it.
      *
      * @generated from field: string feed = 2;
      */
@@ -2220,6 +2222,9 @@ export type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
   } | {
     /**
      * The node has started these items, as the headers of a stream would say. It precedes their responses.
+     *
+     * It may come before or after the response of ChangeFeed. It does not fix the position of a key's watch: to get
+     * every version after a read, give that read's id as `from_id`.
      *
      * @generated from field: hedgerow.v1.FeedItemsOpened opened = 3;
      */
@@ -2245,7 +2250,7 @@ export type WatchFeedResponse = Message<"hedgerow.v1.WatchFeedResponse"> & {
     case: "topic";
   } | {
     /**
-     * These items have ended, or were refused.
+     * These items have ended, or were refused. A refused item gets no `opened`.
      *
      * @generated from field: hedgerow.v1.FeedFailure failure = 7;
      */
@@ -2311,6 +2316,9 @@ export type FeedItem = Message<"hedgerow.v1.FeedItem"> & {
 
   /**
    * `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+   *
+   * A `timed` item has its own heartbeats. Its `elapsed` counts from the start of the feed, so even its first response
+   * can show a backlog. Any other prefix repeats an `outage` every 8 seconds.
    *
    * @generated from oneof hedgerow.v1.FeedItem.request
    */
@@ -2756,6 +2764,8 @@ export type AcquireSemaphoreRequest = Message<"hedgerow.v1.AcquireSemaphoreReque
   /**
    * A UUID for this permit, maximum 58 characters. Send the same `hold` in renewals. Callers with the same `owner` and
    * another `hold` fail with `already_held`. Empty: all callers with the same `owner` share its permit.
+   *
+   * Without a `hold`, the renewal of a revoked permit counts as a new request.
    *
    * @generated from field: string hold = 5;
    */
@@ -4793,6 +4803,8 @@ export type BatchedResult = Message<"hedgerow.v1.BatchedResult"> & {
      * The call had no effect. Send it as its own method, at once: it must wait, its response is too large for a batch,
      * or this batch method does not carry its method.
      *
+     * A Get with a `limit` other than 0 or 1 always has this result.
+     *
      * @generated from field: bool send_alone = 4;
      */
     value: boolean;
@@ -4851,6 +4863,8 @@ export type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
 
   /**
    * The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
+   *
+   * On a node without shards, Attach with such handlers fails with `not_supported`.
    *
    * @generated from field: hedgerow.v1.StateHandlers state_handlers = 2;
    */
@@ -5598,6 +5612,8 @@ export type DeliveryResult = Message<"hedgerow.v1.DeliveryResult"> & {
   /**
    * With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
    *
+   * A missing or invalid change fails the step, and nothing is stored.
+   *
    * @generated from field: hedgerow.v1.StepChange change = 6;
    */
   change?: StepChange | undefined;
@@ -5912,6 +5928,9 @@ export const DeliveryKindSchema: GenEnum<DeliveryKind> = /*@__PURE__*/
  * A unary call without a deadline ends after twice the cluster's lease, minimum 10 seconds. A Broadcast without a
  * deadline ends after 10 seconds. Other streams have no default deadline.
  *
+ * Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
+ * ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+ *
  * @generated from service hedgerow.v1.HedgerowService
  */
 export const HedgerowService: GenService<{
@@ -5985,6 +6004,9 @@ export const HedgerowService: GenService<{
    * Returns versions of a key, newest first. Returns no entries for an unknown key.
    *
    * - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+   *
+   * Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+   * version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.Get
    */
@@ -6110,6 +6132,10 @@ export const HedgerowService: GenService<{
    * - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
    * - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
    *
+   * With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+   * database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+   * it has a subscription.
+   *
    * @generated from rpc hedgerow.v1.HedgerowService.WatchLog
    */
   watchLog: {
@@ -6149,6 +6175,8 @@ export const HedgerowService: GenService<{
    * subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
    * first response as a gap.
    *
+   * A new stream at another node may repeat messages that you have received.
+   *
    * @generated from rpc hedgerow.v1.HedgerowService.Subscribe
    */
   subscribe: {
@@ -6160,6 +6188,9 @@ export const HedgerowService: GenService<{
    * Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
    * response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
    * again at its position later. If the stream breaks, all its items have ended.
+   *
+   * Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+   * and then ends the feed with `stopped`.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.WatchFeed
    */
@@ -6197,6 +6228,9 @@ export const HedgerowService: GenService<{
    * - `already_held`: another stream uses this `hold`. Use a new UUID.
    * - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
    * - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+   *
+   * A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+   * later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.HoldLock
    */
@@ -6304,6 +6338,8 @@ export const HedgerowService: GenService<{
    * open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
    * lose a grant that is on its way. Safe to repeat.
    *
+   * `canceled` comes later if the node must first release a grant itself.
+   *
    * @generated from rpc hedgerow.v1.HedgerowService.CancelWait
    */
   cancelWait: {
@@ -6409,6 +6445,7 @@ export const HedgerowService: GenService<{
    *
    * - `not_found`: there is no such prefix.
    * - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+   * - `unavailable`: a member did not respond.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.RemoveStatePrefix
    */
@@ -6432,6 +6469,9 @@ export const HedgerowService: GenService<{
   /**
    * Returns a page of the stored alarms of all state prefixes, in the order of their keys.
    *
+   * Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+   * responses are empty, whatever the leader's release.
+   *
    * @generated from rpc hedgerow.v1.HedgerowService.Alarms
    */
   alarms: {
@@ -6441,6 +6481,8 @@ export const HedgerowService: GenService<{
   },
   /**
    * Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+   *
+   * An alarm that changes during the call is skipped.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.RetryAlarms
    */
@@ -6541,8 +6583,11 @@ export const HedgerowService: GenService<{
    * 4. Call FinishRun with the job's outcome, and return to step 1.
    *
    * An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+   * While the schedule is paused, the call returns only manual runs.
    *
    * - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+   * - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+   *   second. A call with a `wait` of 0 instead succeeds without `declared`.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.AcquireRun
    */
@@ -6568,6 +6613,8 @@ export const HedgerowService: GenService<{
    * Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
    *
    * - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+   *
+   * If the job is still running when your process stops, omit this call and let the lease expire.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.FinishRun
    */
@@ -6644,6 +6691,10 @@ export const HedgerowService: GenService<{
    *
    * - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
    * - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+   *
+   * Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+   * count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+   * stops, or whose tokens change, finishes the calls that have started.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.BatchReads
    */
@@ -6745,6 +6796,8 @@ export const HedgerowService: GenService<{
    * that know different members name different ones.
    *
    * - `not_enough_nodes`: fewer members than `count` own keys.
+   *
+   * The call needs no attachment.
    *
    * @generated from rpc hedgerow.v1.HedgerowService.LookUpSharder
    */

@@ -50,6 +50,9 @@ class HedgerowService(Protocol):
 
     A unary call without a deadline ends after twice the cluster's lease, minimum 10 seconds. A Broadcast without a
     deadline ends after 10 seconds. Other streams have no default deadline.
+
+    Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
+    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
     """
     async def status(self, request: StatusRequest, ctx: RequestContext[StatusRequest, StatusResponse], /) -> StatusResponse:
         """
@@ -102,6 +105,9 @@ class HedgerowService(Protocol):
         Returns versions of a key, newest first. Returns no entries for an unknown key.
 
         - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+
+        Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+        version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -186,6 +192,10 @@ class HedgerowService(Protocol):
 
         - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
         - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
+
+        With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+        database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+        it has a subscription.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -213,6 +223,8 @@ class HedgerowService(Protocol):
         Sends the messages of a topic that are published from now on, through any node. The first response confirms the
         subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
         first response as a gap.
+
+        A new stream at another node may repeat messages that you have received.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -221,6 +233,9 @@ class HedgerowService(Protocol):
         Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
         response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
         again at its position later. If the stream breaks, all its items have ended.
+
+        Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+        and then ends the feed with `stopped`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -250,6 +265,9 @@ class HedgerowService(Protocol):
         - `already_held`: another stream uses this `hold`. Use a new UUID.
         - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
         - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+
+        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -328,6 +346,8 @@ class HedgerowService(Protocol):
         Ends the wait of the AcquireLock, AcquireSemaphore or AcquireRun with this `wait_id`, at any node. Keep that call
         open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
         lose a grant that is on its way. Safe to repeat.
+
+        `canceled` comes later if the node must first release a grant itself.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -402,6 +422,7 @@ class HedgerowService(Protocol):
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+        - `unavailable`: a member did not respond.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -416,12 +437,17 @@ class HedgerowService(Protocol):
     async def alarms(self, request: AlarmsRequest, ctx: RequestContext[AlarmsRequest, AlarmsResponse], /) -> AlarmsResponse:
         """
         Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+
+        Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+        responses are empty, whatever the leader's release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def retry_alarms(self, request: RetryAlarmsRequest, ctx: RequestContext[RetryAlarmsRequest, RetryAlarmsResponse], /) -> RetryAlarmsResponse:
         """
         Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+
+        An alarm that changes during the call is skipped.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -494,8 +520,11 @@ class HedgerowService(Protocol):
         4. Call FinishRun with the job's outcome, and return to step 1.
 
         An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+        While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -513,6 +542,8 @@ class HedgerowService(Protocol):
         Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
 
         - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+
+        If the job is still running when your process stops, omit this call and let the lease expire.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -569,6 +600,10 @@ class HedgerowService(Protocol):
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
         - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+
+        Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+        count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+        stops, or whose tokens change, finishes the calls that have started.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -638,6 +673,8 @@ class HedgerowService(Protocol):
         that know different members name different ones.
 
         - `not_enough_nodes`: fewer members than `count` own keys.
+
+        The call needs no attachment.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1374,6 +1411,9 @@ class HedgerowServiceClient(ConnectClient):
 
     A unary call without a deadline ends after twice the cluster's lease, minimum 10 seconds. A Broadcast without a
     deadline ends after 10 seconds. Other streams have no default deadline.
+
+    Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
+    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
     """
     async def status(
         self,
@@ -1517,6 +1557,9 @@ class HedgerowServiceClient(ConnectClient):
         Returns versions of a key, newest first. Returns no entries for an unknown key.
 
         - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+
+        Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+        version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
         """
         return await self.execute_unary(
             request=request,
@@ -1771,6 +1814,10 @@ class HedgerowServiceClient(ConnectClient):
 
         - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
         - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
+
+        With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+        database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+        it has a subscription.
         """
         return self.execute_server_stream(
             request=request,
@@ -1849,6 +1896,8 @@ class HedgerowServiceClient(ConnectClient):
         Sends the messages of a topic that are published from now on, through any node. The first response confirms the
         subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
         first response as a gap.
+
+        A new stream at another node may repeat messages that you have received.
         """
         return self.execute_server_stream(
             request=request,
@@ -1874,6 +1923,9 @@ class HedgerowServiceClient(ConnectClient):
         Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
         response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
         again at its position later. If the stream breaks, all its items have ended.
+
+        Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+        and then ends the feed with `stopped`.
         """
         return self.execute_server_stream(
             request=request,
@@ -1937,6 +1989,9 @@ class HedgerowServiceClient(ConnectClient):
         - `already_held`: another stream uses this `hold`. Use a new UUID.
         - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
         - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+
+        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
         """
         return self.execute_server_stream(
             request=request,
@@ -2134,6 +2189,8 @@ class HedgerowServiceClient(ConnectClient):
         Ends the wait of the AcquireLock, AcquireSemaphore or AcquireRun with this `wait_id`, at any node. Keep that call
         open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
         lose a grant that is on its way. Safe to repeat.
+
+        `canceled` comes later if the node must first release a grant itself.
         """
         return await self.execute_unary(
             request=request,
@@ -2344,6 +2401,7 @@ class HedgerowServiceClient(ConnectClient):
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+        - `unavailable`: a member did not respond.
         """
         return await self.execute_unary(
             request=request,
@@ -2392,6 +2450,9 @@ class HedgerowServiceClient(ConnectClient):
     ) -> AlarmsResponse:
         """
         Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+
+        Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+        responses are empty, whatever the leader's release.
         """
         return await self.execute_unary(
             request=request,
@@ -2415,6 +2476,8 @@ class HedgerowServiceClient(ConnectClient):
     ) -> RetryAlarmsResponse:
         """
         Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+
+        An alarm that changes during the call is skipped.
         """
         return await self.execute_unary(
             request=request,
@@ -2606,8 +2669,11 @@ class HedgerowServiceClient(ConnectClient):
         4. Call FinishRun with the job's outcome, and return to step 1.
 
         An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+        While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         return await self.execute_unary(
             request=request,
@@ -2659,6 +2725,8 @@ class HedgerowServiceClient(ConnectClient):
         Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
 
         - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+
+        If the job is still running when your process stops, omit this call and let the lease expire.
         """
         return await self.execute_unary(
             request=request,
@@ -2800,6 +2868,10 @@ class HedgerowServiceClient(ConnectClient):
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
         - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+
+        Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+        count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+        stops, or whose tokens change, finishes the calls that have started.
         """
         return self.execute_server_stream(
             request=request,
@@ -3005,6 +3077,8 @@ class HedgerowServiceClient(ConnectClient):
         that know different members name different ones.
 
         - `not_enough_nodes`: fewer members than `count` own keys.
+
+        The call needs no attachment.
         """
         return await self.execute_unary(
             request=request,
@@ -3040,6 +3114,9 @@ class HedgerowServiceSync(Protocol):
 
     A unary call without a deadline ends after twice the cluster's lease, minimum 10 seconds. A Broadcast without a
     deadline ends after 10 seconds. Other streams have no default deadline.
+
+    Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
+    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
     """
     def status(self, request: StatusRequest, ctx: RequestContext[StatusRequest, StatusResponse], /) -> StatusResponse:
         """
@@ -3092,6 +3169,9 @@ class HedgerowServiceSync(Protocol):
         Returns versions of a key, newest first. Returns no entries for an unknown key.
 
         - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+
+        Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+        version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3176,6 +3256,10 @@ class HedgerowServiceSync(Protocol):
 
         - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
         - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
+
+        With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+        database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+        it has a subscription.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3203,6 +3287,8 @@ class HedgerowServiceSync(Protocol):
         Sends the messages of a topic that are published from now on, through any node. The first response confirms the
         subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
         first response as a gap.
+
+        A new stream at another node may repeat messages that you have received.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3211,6 +3297,9 @@ class HedgerowServiceSync(Protocol):
         Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
         response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
         again at its position later. If the stream breaks, all its items have ended.
+
+        Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+        and then ends the feed with `stopped`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3240,6 +3329,9 @@ class HedgerowServiceSync(Protocol):
         - `already_held`: another stream uses this `hold`. Use a new UUID.
         - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
         - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+
+        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3318,6 +3410,8 @@ class HedgerowServiceSync(Protocol):
         Ends the wait of the AcquireLock, AcquireSemaphore or AcquireRun with this `wait_id`, at any node. Keep that call
         open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
         lose a grant that is on its way. Safe to repeat.
+
+        `canceled` comes later if the node must first release a grant itself.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3392,6 +3486,7 @@ class HedgerowServiceSync(Protocol):
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+        - `unavailable`: a member did not respond.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3406,12 +3501,17 @@ class HedgerowServiceSync(Protocol):
     def alarms(self, request: AlarmsRequest, ctx: RequestContext[AlarmsRequest, AlarmsResponse], /) -> AlarmsResponse:
         """
         Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+
+        Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+        responses are empty, whatever the leader's release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def retry_alarms(self, request: RetryAlarmsRequest, ctx: RequestContext[RetryAlarmsRequest, RetryAlarmsResponse], /) -> RetryAlarmsResponse:
         """
         Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+
+        An alarm that changes during the call is skipped.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3484,8 +3584,11 @@ class HedgerowServiceSync(Protocol):
         4. Call FinishRun with the job's outcome, and return to step 1.
 
         An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+        While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3503,6 +3606,8 @@ class HedgerowServiceSync(Protocol):
         Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
 
         - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+
+        If the job is still running when your process stops, omit this call and let the lease expire.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3559,6 +3664,10 @@ class HedgerowServiceSync(Protocol):
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
         - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+
+        Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+        count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+        stops, or whose tokens change, finishes the calls that have started.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3628,6 +3737,8 @@ class HedgerowServiceSync(Protocol):
         that know different members name different ones.
 
         - `not_enough_nodes`: fewer members than `count` own keys.
+
+        The call needs no attachment.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4362,6 +4473,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
     A unary call without a deadline ends after twice the cluster's lease, minimum 10 seconds. A Broadcast without a
     deadline ends after 10 seconds. Other streams have no default deadline.
+
+    Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
+    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
     """
     def status(
         self,
@@ -4505,6 +4619,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Returns versions of a key, newest first. Returns no entries for an unknown key.
 
         - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
+
+        Until its size is known, the response counts against the limit of unread replies with 2 MiB for each requested
+        version, at most 12 MiB. So one connection runs 15 Gets of the newest version at once. List counts with 2 MiB.
         """
         return self.execute_unary(
             request=request,
@@ -4759,6 +4876,10 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
         - `invalid_argument`: the version `from_id` does not exist, or no longer exists. Start at another version.
         - `expired`: the next versions may have been deleted. Read the key with Get, and start a new watch.
+
+        With `from_id` and `heartbeats`, the stream ends with `unavailable` when the node has been unable to read its
+        database for 9 seconds. Continue on a new connection. In a feed `from_id` is enough, and the whole feed ends unless
+        it has a subscription.
         """
         return self.execute_server_stream(
             request=request,
@@ -4837,6 +4958,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Sends the messages of a topic that are published from now on, through any node. The first response confirms the
         subscription. You get each later message, or a `gap` after it. If the stream breaks, open a new stream, and treat its
         first response as a gap.
+
+        A new stream at another node may repeat messages that you have received.
         """
         return self.execute_server_stream(
             request=request,
@@ -4862,6 +4985,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Carries many watches and subscriptions, its items, in one stream. Each item behaves like its own stream. The first
         response names the feed, for ChangeFeed. Always read the feed: remove an item whose consumer is slow, and add it
         again at its position later. If the stream breaks, all its items have ended.
+
+        Responses of other items may come between two `partial` ones. A stopping node sends the waiting messages of topics,
+        and then ends the feed with `stopped`.
         """
         return self.execute_server_stream(
             request=request,
@@ -4925,6 +5051,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
         - `already_held`: another stream uses this `hold`. Use a new UUID.
         - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
         - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
+
+        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
+        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
         """
         return self.execute_server_stream(
             request=request,
@@ -5122,6 +5251,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Ends the wait of the AcquireLock, AcquireSemaphore or AcquireRun with this `wait_id`, at any node. Keep that call
         open, and read its response: `canceled`, no run, or a grant that you must release or finish. Aborting the call would
         lose a grant that is on its way. Safe to repeat.
+
+        `canceled` comes later if the node must first release a grant itself.
         """
         return self.execute_unary(
             request=request,
@@ -5332,6 +5463,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
+        - `unavailable`: a member did not respond.
         """
         return self.execute_unary(
             request=request,
@@ -5380,6 +5512,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
     ) -> AlarmsResponse:
         """
         Returns a page of the stored alarms of all state prefixes, in the order of their keys.
+
+        Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
+        responses are empty, whatever the leader's release.
         """
         return self.execute_unary(
             request=request,
@@ -5403,6 +5538,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
     ) -> RetryAlarmsResponse:
         """
         Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+
+        An alarm that changes during the call is skipped.
         """
         return self.execute_unary(
             request=request,
@@ -5594,8 +5731,11 @@ class HedgerowServiceClientSync(ConnectClientSync):
         4. Call FinishRun with the job's outcome, and return to step 1.
 
         An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
+        While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
+          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         return self.execute_unary(
             request=request,
@@ -5647,6 +5787,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
 
         - `claim_lost`: the lease had expired, and the attempt has been recorded as crashed.
+
+        If the job is still running when your process stops, omit this call and let the lease expire.
         """
         return self.execute_unary(
             request=request,
@@ -5788,6 +5930,10 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
         - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+
+        Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
+        count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
+        stops, or whose tokens change, finishes the calls that have started.
         """
         return self.execute_server_stream(
             request=request,
@@ -5993,6 +6139,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
         that know different members name different ones.
 
         - `not_enough_nodes`: fewer members than `count` own keys.
+
+        The call needs no attachment.
         """
         return self.execute_unary(
             request=request,

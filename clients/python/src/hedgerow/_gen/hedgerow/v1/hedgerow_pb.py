@@ -2734,6 +2734,8 @@ class PublishRequest(Message[_PublishRequestFields]):
             With `publisher`: 1 in the first request, and one more after each request that succeeded or has an unknown outcome.
             Send one request at a time.
 
+            A request that certainly had no effect leaves its number to the next, since a skipped number causes a gap.
+
             ```proto
             uint64 sequence = 3;
             ```
@@ -3025,6 +3027,9 @@ class FeedItem(Message[_FeedItemFields]):
             ```
         request:
             `heartbeats` has no effect in these requests, since the feed has its own. `timed` has its usual effect.
+
+            A `timed` item has its own heartbeats. Its `elapsed` counts from the start of the feed, so even its first response
+            can show a backlog. Any other prefix repeats an `outage` every 8 seconds.
 
             ```proto
             oneof request
@@ -3607,6 +3612,8 @@ class AcquireSemaphoreRequest(Message[_AcquireSemaphoreRequestFields]):
         hold:
             A UUID for this permit, maximum 58 characters. Send the same `hold` in renewals. Callers with the same `owner` and
             another `hold` fail with `already_held`. Empty: all callers with the same `owner` share its permit.
+
+            Without a `hold`, the renewal of a revoked permit counts as a new request.
 
             ```proto
             string hold = 5;
@@ -6546,6 +6553,8 @@ class AttachRequest(Message[_AttachRequestFields]):
         state_handlers:
             The process's handlers of states. Attach fails with `not_found` if one names no state prefix of the cluster.
 
+            On a node without shards, Attach with such handlers fails with `not_supported`.
+
             ```proto
             optional hedgerow.v1.StateHandlers state_handlers = 2;
             ```
@@ -7497,6 +7506,8 @@ class DeliveryResult(Message[_DeliveryResultFields]):
             ```
         change:
             With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
+
+            A missing or invalid change fails the step, and nothing is stored.
 
             ```proto
             optional hedgerow.v1.StepChange change = 6;

@@ -9,12 +9,13 @@ import {
   unlessStalled,
 } from "../kit/real-time.ts";
 import { seeds } from "../kit/seeds.ts";
-import { ClientTrial } from "./client-trial/client-trial.ts";
+import { type Addressing, ClientTrial } from "./client-trial/client-trial.ts";
 import { clusterPermit } from "./client-trial/cluster-permit.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
 import { DEFAULT_TIMEOUT_MS } from "./client-trial/every-call.ts";
 import { FAULTS } from "./client-trial/faults.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
+import { SERVICE_FAULTS } from "./client-trial/service-faults.ts";
 
 /** A driver's rounds run one after another. A round mostly waits, for about 80 s. */
 const ROUNDS = LONG ? 3 : 1;
@@ -24,10 +25,14 @@ const MARGIN_MS = 1_500;
 
 const commandOf = preparedDrivers(DRIVERS);
 
-/** Runs each fault once on new nodes. The seed chooses the first fault. Returns the counts of the events. */
-async function runRound(driver: string, seed: number): Promise<Record<string, number>> {
+/** Runs each fault once on new nodes. With all addresses the seed chooses the first fault. Returns the counts of the events. */
+async function runRound(
+  driver: string,
+  addressing: Addressing,
+  seed: number,
+): Promise<Record<string, number>> {
   using _ = await clusterPermit();
-  await using trial = await ClientTrial.start(commandOf(driver));
+  await using trial = await ClientTrial.start(commandOf(driver), addressing);
   const step = async (name: string, act: () => Promise<void>) => {
     const stopwatch = new Stopwatch();
     await act();
@@ -38,14 +43,15 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
       expect([...trial.lateSignals(), ...trial.lateWaits(MARGIN_MS)], name).toEqual([]),
     );
   };
-  const faults = Object.entries(FAULTS);
-  faults.push(...faults.splice(0, seed % faults.length));
+  const hasService = addressing === "one address";
+  const faults = Object.entries(hasService ? SERVICE_FAULTS : FAULTS);
+  if (!hasService) faults.push(...faults.splice(0, seed % faults.length));
   try {
     for (const [name, fault] of faults) {
       await trial.requestRun();
       await step(name, async () => fault(trial, await trial.holder()));
     }
-    await step("a scheduled time", () => trial.scheduledRun());
+    if (LONG || !hasService) await step("a scheduled time", () => trial.scheduledRun());
   } catch (error) {
     if (error instanceof Inconclusive) {
       expect(await trial.violations()).toEqual([]);
@@ -66,16 +72,21 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
   return { faults: faults.length, ...trial.counts() };
 }
 
-for (const driver of Object.keys(DRIVERS)) {
+const ADDRESSINGS: readonly Addressing[] = ["all addresses", "one address"];
+const TRIALS = ADDRESSINGS.flatMap((addressing) =>
+  Object.keys(DRIVERS).map((driver) => ({ driver, addressing })),
+);
+
+for (const { driver, addressing } of TRIALS) {
   test.concurrent(
-    `${driver}: under each fault, a lock has one holder, watches are whole, messages arrive or have a gap, puts and jobs happen once, calls are linearizable, and all work again afterwards`,
+    `${driver}, ${addressing}: under each fault, a lock has one holder, watches are whole, messages arrive or have a gap, puts and jobs happen once, calls are linearizable, and all work again afterwards`,
     async () => {
       const totals: Record<string, number> = {};
       for (const seed of seeds(ROUNDS)) {
         await conclusively(async () => {
-          for (const [name, count] of Object.entries(await runRound(driver, seed)))
+          for (const [name, count] of Object.entries(await runRound(driver, addressing, seed)))
             totals[name] = (totals[name] ?? 0) + count;
-          console.log(`${driver} after seed ${seed}: ${JSON.stringify(totals)}`);
+          console.log(`${driver}, ${addressing}, after seed ${seed}: ${JSON.stringify(totals)}`);
         });
       }
     },

@@ -35,10 +35,15 @@ interface Trigger {
   readonly fire: (link: Link) => void;
 }
 
+/** host:port, or a function that chooses one for each connection. */
+type Target = string | (() => string);
+
 export class TcpProxy implements AsyncDisposable {
   quality = PERFECT;
   /** Delay of each response in milliseconds. */
   responseDelayMs = 0;
+  /** Milliseconds until a client sees that the target has closed its connection. Its requests are lost meanwhile. */
+  endDelayMs = 0;
   /** Whether requests are lost, while responses still pass. */
   dropsRequests = false;
   /** Bandwidth of each connection and direction. The buffers are large: the sender is done long before. */
@@ -57,15 +62,16 @@ export class TcpProxy implements AsyncDisposable {
   #isHolding = false;
 
   private constructor(
-    target: string,
+    target: Target,
     private readonly address: string,
   ) {
-    const { hostname, port } = new URL(`http://${target}`);
-    this.#server = createServer((client) => this.#join(client, connect(Number(port), hostname)));
+    this.#server = createServer((client) =>
+      this.#join(client, typeof target === "string" ? target : target()),
+    );
   }
 
-  /** `target` is host:port. The proxy listens at a free port of `address`. */
-  static async before(target: string, address = "127.0.0.1"): Promise<TcpProxy> {
+  /** The proxy listens at a free port of `address`. */
+  static async before(target: Target, address = "127.0.0.1"): Promise<TcpProxy> {
     const proxy = new TcpProxy(target, address);
     await proxy.accept();
     return proxy;
@@ -137,6 +143,11 @@ export class TcpProxy implements AsyncDisposable {
     await this.#atRequest(text, () => {});
   }
 
+  /** Like `nextRequest`, and returns that request's target. */
+  async targetOfNext(text: string): Promise<string> {
+    return (await this.#atRequest(text, () => {})).target;
+  }
+
   /** Passes the next request with this text, and holds all later responses on its connection. */
   loseReplyTo(text: string): LostReply {
     const held = this.#atRequest(text, (link) => link.hold());
@@ -166,8 +177,10 @@ export class TcpProxy implements AsyncDisposable {
     });
   }
 
-  #join(client: Socket, server: Socket): void {
-    const link = new Link(client, server);
+  #join(client: Socket, target: string): void {
+    const { hostname, port } = new URL(`http://${target}`);
+    const server = connect(Number(port), hostname);
+    const link = new Link(client, server, target);
     this.connections++;
     this.#links.add(link);
     link.isSilent = this.#isSilent;
@@ -189,7 +202,8 @@ export class TcpProxy implements AsyncDisposable {
     for (const socket of [client, server]) {
       socket.setNoDelay(true);
       socket.on("error", () => {}); // "close" follows
-      socket.on("close", () => {
+      socket.on("close", async () => {
+        if (socket === server && this.endDelayMs > 0) await Bun.sleep(this.endDelayMs);
         if (link.isSilent) return;
         link.destroy();
         if (link.held === null) this.#links.delete(link); // held chunks still count
@@ -221,6 +235,7 @@ class Link {
   constructor(
     private readonly client: Socket,
     private readonly server: Socket,
+    readonly target: string,
   ) {}
 
   /** Returns a function that tells whether a text ends in this chunk of the client. */

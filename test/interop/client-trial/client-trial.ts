@@ -23,6 +23,7 @@ import {
 } from "./checks.ts";
 import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 import { failingCalls } from "./every-call.ts";
+import { Service } from "./service.ts";
 import { runSlowConsumer } from "./slow-consumer.ts";
 import { TopicTraffic } from "./topic-traffic.ts";
 
@@ -46,6 +47,9 @@ const PUT_SHARES = { noAppend: 0.15, directWrite: 0.25, delete: 0.3 };
 const CANCELED_SHARE = 0.15;
 /** Maximum milliseconds from a call to its cancellation: about a round trip. */
 const CANCEL_MS = 8;
+
+/** Whether a driver has the address of each node, or that of a Service. */
+export type Addressing = "all addresses" | "one address";
 
 /** The way from one driver to one node. */
 interface Route {
@@ -83,6 +87,7 @@ export class ClientTrial implements AsyncDisposable {
 
   private constructor(
     private readonly cluster: Cluster,
+    private readonly service: Service,
     private readonly drivers: readonly DriverProcess[],
     private readonly topic: TopicTraffic,
     private readonly resources: AsyncDisposableStack,
@@ -98,11 +103,14 @@ export class ClientTrial implements AsyncDisposable {
   }
 
   /** Returns when both drivers work. */
-  static async start(command: readonly string[]): Promise<ClientTrial> {
+  static async start(
+    command: readonly string[],
+    addressing: Addressing = "all addresses",
+  ): Promise<ClientTrial> {
     let trial: ClientTrial | undefined;
     await conclusively(async () => {
       await using onFailure = new AsyncDisposableStack();
-      trial = onFailure.use(await ClientTrial.#spawn(command));
+      trial = onFailure.use(await ClientTrial.#spawn(command, addressing));
       await trial.recovered().catch((error: Error) => {
         if (!START_TIMEOUT.test(error.message)) throw error;
         throw new Inconclusive("a driver's first call has timed out", { cause: error });
@@ -112,16 +120,21 @@ export class ClientTrial implements AsyncDisposable {
     return trial as ClientTrial;
   }
 
-  static async #spawn(command: readonly string[]): Promise<ClientTrial> {
+  static async #spawn(command: readonly string[], addressing: Addressing): Promise<ClientTrial> {
     await using resources = new AsyncDisposableStack();
-    const cluster = resources.use(await Cluster.start({ flags: ["--lease", "5s"] }));
+    const hasService = addressing === "one address";
+    const flags = ["--lease", "5s", ...(hasService ? ["--shutdown-delay", "6s"] : [])]; // as in the manifests
+    const cluster = resources.use(await Cluster.start({ flags }));
     await cluster.settled(WAIT_MS);
+    const service = new Service(cluster.nodes);
     const drivers: DriverProcess[] = [];
     for (const name of ["a", "b"]) {
-      const proxies = await proxiesBefore(
-        cluster.nodes.map(({ place }) => place.http),
-        resources,
-      );
+      const proxies = hasService
+        ? [resources.use(await service.openRelay())]
+        : await proxiesBefore(
+            cluster.nodes.map(({ place }) => place.http),
+            resources,
+          );
       drivers.push(resources.use(new DriverProcess(command, name, proxies)));
     }
     // The first calls of new processes are the slowest, and a driver exits if the start of a watch times out.
@@ -133,7 +146,7 @@ export class ClientTrial implements AsyncDisposable {
       await until("a driver writes", writes, WAIT_MS);
     }
     const topic = await TopicTraffic.start(drivers, MESSAGE_PAUSE_MS);
-    return new ClientTrial(cluster, drivers, topic, resources.move());
+    return new ClientTrial(cluster, service, drivers, topic, resources.move());
   }
 
   until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
@@ -172,11 +185,31 @@ export class ClientTrial implements AsyncDisposable {
   /** Waits for the driver's next put, and returns its route. */
   calledRoute(driver: DriverProcess): Promise<Route> {
     let called: Route | undefined;
-    for (const [i, proxy] of driver.proxies.entries()) {
-      const node = this.cluster.nodes[i] as Node;
-      void proxy.nextRequest(driver.key).then(() => (called ??= { node, proxy }));
+    for (const proxy of driver.proxies) {
+      void proxy.targetOfNext(driver.key).then((target) => {
+        called ??= {
+          node: this.cluster.nodes.find(({ place }) => place.http === target) as Node,
+          proxy,
+        };
+      });
     }
     return this.until(`a put of ${driver.key} is sent`, () => called);
+  }
+
+  /** Replaces all nodes behind the Service: the followers together, which saves time, and then the leader. */
+  async rollOut(): Promise<void> {
+    const leader = await this.#leader();
+    const replace = async (node: Node) => {
+      this.service.remove(node);
+      node.signal("SIGTERM");
+      await node.exited();
+      node.start();
+    };
+    for (const nodes of [this.cluster.nodes.filter((node) => node !== leader), [leader]]) {
+      await Promise.all(nodes.map(replace));
+      await this.#leader();
+      this.service.addRunning();
+    }
   }
 
   /** Runs bursts of the driver until `event` has happened. */
@@ -219,6 +252,7 @@ export class ClientTrial implements AsyncDisposable {
   async recovered(): Promise<void> {
     const messagesArrive = this.topic.flowsAgain();
     await this.#leader();
+    this.service.addRunning();
     await Promise.all(this.drivers.map((driver) => this.written(driver)));
     const [newest] = await this.#versions("trial/a", 1);
     const isCurrent = (last?: { value: string }) => Number(last?.value) >= Number(newest?.value);

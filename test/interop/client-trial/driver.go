@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -82,7 +83,7 @@ type request struct {
 	Conditions                  []struct{ Key, Version string }
 	Puts                        []hedgerow.KeyValue
 	Deletes                     []string
-	WindDownMs, WorkMs          time.Duration
+	WindDownMs, WorkMs, LeaseMs time.Duration
 }
 
 func (r request) options() (options []hedgerow.WriteOption) {
@@ -154,9 +155,11 @@ func call(ctx context.Context, cluster *hedgerow.Client, method string, r reques
 			txn.If[condition.Key] = condition.Version
 		}
 		_, err = cluster.Transact(ctx, txn, r.options()...)
+	case "Send":
+		_, err = cluster.Send(ctx, []byte(r.Value))
 	case "Lock":
 		hold := func(ctx context.Context, _ hedgerow.Held) error { return r.hold(ctx) }
-		err = cluster.WithLock(ctx, r.Name, hold, hedgerow.Lease(time.Minute))
+		err = cluster.WithLock(ctx, r.Name, hold, hedgerow.Lease(cmp.Or(r.LeaseMs*time.Millisecond, time.Minute)))
 	case "Permit":
 		err = cluster.Semaphore(r.Name, 1).WithPermit(ctx, r.hold)
 	default:

@@ -111,8 +111,12 @@ const METHODS = {
   Transact: ({ id, conditions, puts, deletes }, call) =>
     cluster.transaction({ if: conditions, put: puts, delete: deletes }, { id, ...call }),
   Get: ({ key, limit }, call) => cluster.get(key, { limit: Number(limit), ...call }),
+  Send: ({ value }, call) => cluster.send(value, call),
   Lock: (request, call) =>
-    cluster.withLock(request.name, (held) => hold(request, held), { leaseMs: 60_000, ...call }),
+    cluster.withLock(request.name, (held) => hold(request, held), {
+      leaseMs: request.leaseMs ?? 60_000,
+      ...call,
+    }),
   async Permit(request, call) {
     const permit = await cluster.semaphore(request.name, 1).acquire(call);
     await hold(request, permit).finally(() => permit.release());

@@ -125,7 +125,7 @@ async def call(method: str, request: dict[str, Any], timeout: float) -> list[hed
         values = {each["key"]: each["value"] for each in request["puts"]}
         await cluster.transaction(if_versions=versions, put=values, delete=request["deletes"], **options)
     elif method == "Lock":
-        async with cluster.lock(request["name"], lease=60, timeout=timeout) as held:
+        async with cluster.lock(request["name"], lease=request.get("leaseMs", 60_000) / 1000, timeout=timeout) as held:
             await hold(request, held.lost)
     elif method == "Permit":
         async with cluster.semaphore(request["name"], 1, timeout=timeout) as permit:
@@ -134,6 +134,8 @@ async def call(method: str, request: dict[str, Any], timeout: float) -> list[hed
         await consume(method, request)
     elif method == "Wake":
         waking(request).set()
+    elif method == "Send":
+        await cluster.send(request["value"], timeout=timeout)
     elif method == "Publish":
         await cluster.publish(key, request["value"], timeout=timeout)
     elif limit := int(request["limit"]):

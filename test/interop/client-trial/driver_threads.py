@@ -137,7 +137,7 @@ def call(method: str, request: dict[str, Any], timeout: float) -> list[hedgerow.
         values = {each["key"]: each["value"] for each in request["puts"]}
         cluster.transaction(if_versions=versions, put=values, delete=request["deletes"], **options)
     elif method == "Lock":
-        with cluster.lock(request["name"], lease=60, timeout=timeout) as held:
+        with cluster.lock(request["name"], lease=request.get("leaseMs", 60_000) / 1000, timeout=timeout) as held:
             hold(request, held.lost)
     elif method == "Permit":
         with cluster.semaphore(request["name"], 1, timeout=timeout) as permit:
@@ -146,6 +146,8 @@ def call(method: str, request: dict[str, Any], timeout: float) -> list[hedgerow.
         consume(method, request)
     elif method == "Wake":
         waking(request).set()
+    elif method == "Send":
+        cluster.send(request["value"], timeout=timeout)
     elif method == "Publish":
         cluster.publish(key, request["value"], timeout=timeout)
     elif limit := int(request["limit"]):

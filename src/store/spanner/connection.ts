@@ -29,6 +29,9 @@ import {
 } from "./transaction.ts";
 import { microsOf, type Mutation, type Row, type Statement } from "./values.ts";
 
+/** An account may have the permission for reads only. */
+type Access = "read" | "write";
+
 /**
  * Back-off before the retry of a call that did nothing, in milliseconds: doubled each time, minus a jitter of up to a
  * half.
@@ -65,7 +68,7 @@ export class Connection implements AsyncDisposable {
   readonly #cleanUps = new Set<Promise<void>>();
   /** Resolves when transactions with an unknown outcome can no longer be committed. */
   #settled: Promise<void> = Promise.resolve();
-  #hasSucceeded = false;
+  readonly #hasSucceeded: Record<Access, boolean> = { read: false, write: false };
 
   constructor(private readonly options: ConnectionOptions) {
     const { client, database, runtime, another = null } = options;
@@ -82,7 +85,7 @@ export class Connection implements AsyncDisposable {
     statement: Statement,
     size?: ResultSize,
   ): Promise<readonly Columns[]> {
-    return this.#run(what, options, (attempt) => attempt.query(statement, size));
+    return this.#run("read", what, options, (attempt) => attempt.query(statement, size));
   }
 
   /** Runs reads on one snapshot. They take no locks. */
@@ -91,7 +94,7 @@ export class Connection implements AsyncDisposable {
     options: CallOptions,
     work: (snapshot: SnapshotReader) => Promise<T>,
   ): Promise<T> {
-    return this.#run(what, options, work);
+    return this.#run("read", what, options, work);
   }
 
   /** Like `query`, but first waits until all commits with an unknown outcome have taken effect or never will. */
@@ -101,7 +104,7 @@ export class Connection implements AsyncDisposable {
     statement: Statement,
     size?: ResultSize,
   ): Promise<readonly Columns[]> {
-    return this.#run(what, options, async (attempt) => {
+    return this.#run("read", what, options, async (attempt) => {
       await attempt.operation.race(this.#settled);
       return attempt.query(statement, size);
     });
@@ -115,14 +118,14 @@ export class Connection implements AsyncDisposable {
 
   /** Writes without a previous read, in one round trip. Returns the commit timestamp in microseconds. */
   write(what: string, options: CallOptions, mutations: readonly Mutation[]): Promise<number> {
-    return this.#run(what, options, (attempt) =>
+    return this.#run("write", what, options, (attempt) =>
       this.#repeat(attempt.operation, isAborted, () => attempt.commitOnce(mutations)),
     );
   }
 
   /** Runs one read-write transaction. `work` runs again if another transaction went first. */
   readWrite<T>(what: string, options: CallOptions, work: Work<T>): Promise<T> {
-    return this.#run(what, options, async (attempt) => {
+    return this.#run("write", what, options, async (attempt) => {
       const { operation } = attempt;
       if (this.options.ordered === true) await operation.race(this.#settled);
       return this.#repeat(operation, isAborted, () => attempt.readWrite(work, this.runtime));
@@ -146,6 +149,7 @@ export class Connection implements AsyncDisposable {
   }
 
   async #run<T>(
+    access: Access,
     what: string,
     options: CallOptions,
     work: (attempt: SpannerTransaction) => Promise<T>,
@@ -161,11 +165,12 @@ export class Connection implements AsyncDisposable {
       const again = (error: unknown) =>
         (isSessionGone(error) || isTransient(error)) && reconnections++ < RECONNECTIONS;
       const result = await this.#repeat(operation, again, () => this.#attempt(operation, work));
-      this.#hasSucceeded = true;
+      this.#hasSucceeded.read = true;
+      this.#hasSucceeded[access] = true;
       return result;
     } catch (error) {
       const ended = error === operation.ended || HedgerowError.is(error, "timeout", "stopped");
-      if (!ended) throw this.#callError(what, error);
+      if (!ended) throw this.#callError(access, what, error);
       if (shutdown.aborted) throw storeClosedError(what);
       if (options.signal?.aborted) throw canceledError(what, options.signal);
       const message = `${what}: ${noResponseMessage(this.database)}`;
@@ -173,10 +178,13 @@ export class Connection implements AsyncDisposable {
     }
   }
 
-  /** Credentials that have worked once are no mistake: their refusal is then an outage, as during a rotation. */
-  #callError(what: string, cause: unknown): HedgerowError {
+  /** Credentials and permissions that have worked once are no mistake: their refusal is then an outage, as during a rotation. */
+  #callError(access: Access, what: string, cause: unknown): HedgerowError {
     const error = spannerError(what, this.database, cause);
-    const isOutage = this.#hasSucceeded && grpcCode(cause) === Grpc.UNAUTHENTICATED;
+    const code = grpcCode(cause);
+    const isOutage =
+      (code === Grpc.UNAUTHENTICATED && this.#hasSucceeded.read) ||
+      (code === Grpc.PERMISSION_DENIED && this.#hasSucceeded[access]);
     return isOutage ? new HedgerowError("unavailable", error.message, { cause }) : error;
   }
 

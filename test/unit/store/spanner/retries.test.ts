@@ -144,6 +144,18 @@ describe("a call that did nothing is retried", () => {
     expect((await expectCode(world.transact(), "unavailable")).message).toContain("credentials");
   });
 
+  test("by its caller if a permission that has worked is denied: the error is unavailable", async () => {
+    const world = new FakeWorld();
+    const denied = (code: "store_failed" | "unavailable") => {
+      world.spanner.next("read", { code: Grpc.PERMISSION_DENIED });
+      return expectCode(world.transact(), code);
+    };
+    await world.query();
+    await denied("store_failed"); // the account may only be a reader
+    await world.transact();
+    expect((await denied("unavailable")).message).toContain("refuses this account");
+  });
+
   test("unless it was rejected, or a read got no response", async () => {
     const answers = [
       [Grpc.PERMISSION_DENIED, "store_failed"],

@@ -1,6 +1,7 @@
 import { HedgerowError, isOutcomeUnknown, usageError } from "../errors.ts";
 import { type Admission, IS_ADMITTED } from "../concurrency/call-gate.ts";
 import { CallLimiter } from "../concurrency/call-limiter.ts";
+import { withStoreCause } from "../leader/call-leader.ts";
 import { fenceRowName, parseToken } from "../lease/row-name.ts";
 import { versionOf } from "../portable/version-text.ts";
 import { Operation } from "../runtime/operation.ts";
@@ -146,7 +147,7 @@ export class LogWriter {
       return { id: write.id, version: versionOf({ id: write.id, timestamp }), timestamp };
     } catch (error) {
       if (write.fence !== null && HedgerowError.is(error, "fenced")) onFenced(write.fence);
-      throw error;
+      throw withStoreCause(error, this.options.leadership);
     }
   }
 

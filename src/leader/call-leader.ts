@@ -57,6 +57,8 @@ export interface RetryRules {
 }
 
 const FIRST_PAUSE_MS = 20;
+/** Milliseconds without a successful call after which errors name the database. */
+const STORE_OUTAGE_MS = 1_000;
 
 /** Limits of one attempt. */
 export interface Attempt {
@@ -230,6 +232,15 @@ function withCutOffCause(error: HedgerowError, { address }: LeaderHint): Hedgero
   const isFromTransport = HedgerowError.is(error, "timeout", "unavailable", "outcome_unknown");
   if (!isFromTransport || error.retryDelayMs !== undefined) return error;
   const message = `${cutOffProblem(address)} (${error.message}): ${CUT_OFF_FIX}`;
+  return new HedgerowError(error.code, message, { cause: error });
+}
+
+/** Adds the cause to the error of a call that has run out of time while this node lacks its database. */
+export function withStoreCause(error: unknown, { storeWaitMs = 0 }: Leadership): unknown {
+  if (storeWaitMs < STORE_OUTAGE_MS || !HedgerowError.is(error, "timeout", "no_leader"))
+    return error;
+  const problem = `no call to the database has succeeded for ${Math.round(storeWaitMs / 1e3)} s`;
+  const message = `${problem} (${error.message}): check the database`;
   return new HedgerowError(error.code, message, { cause: error });
 }
 

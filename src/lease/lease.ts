@@ -29,6 +29,8 @@ export interface Leadership {
   heldLease(): HeldLease | null;
   /** Stops leading with this token at once, because the database rejected a write with it. */
   invalidate(token: number): void;
+  /** Milliseconds for which the calls for the lease have been pending or have failed. Absent without a database. */
+  readonly storeWaitMs?: number;
 }
 
 export interface LeaseOptions {
@@ -77,6 +79,8 @@ export class Lease implements Leadership {
   #announcedToken: number | null = null;
   #wake: (() => void) | null = null;
   #failures = 0;
+  /** Start of the first call to the store after the last successful one. */
+  #storeWaitSince: number | null = null;
   #checks = 0;
   /** Token that another node reported as released. */
   #releasedToken: number | null = null;
@@ -128,6 +132,10 @@ export class Lease implements Leadership {
   get heldForMs(): number {
     const state = this.#state;
     return state.kind === "leading" ? Math.max(0, state.deadline - this.#now()) : 0;
+  }
+
+  get storeWaitMs(): number {
+    return this.#storeWaitSince === null ? 0 : this.#now() - this.#storeWaitSince;
   }
 
   /** Why the lease has expired, for errors and logs. */
@@ -494,8 +502,11 @@ export class Lease implements Leadership {
     const timeoutMs = Math.max(1, Math.min(timing.leaseMs, leftMs));
     using operation = new Operation(runtime.clock, what, {}, timeoutMs);
     this.#calls.add(operation);
+    this.#storeWaitSince ??= this.#now();
     try {
-      return await operation.race(work({ timeoutMs, signal: operation.signal }));
+      const result = await operation.race(work({ timeoutMs, signal: operation.signal }));
+      this.#storeWaitSince = null;
+      return result;
     } finally {
       this.#calls.delete(operation);
     }

@@ -3,7 +3,7 @@ import {
   AcquirePermitResponse_Outcome as Outcome,
   ClaimService,
 } from "../gen/hedgerow/v1/claims_pb.ts";
-import { askLeader } from "../leader/call-leader.ts";
+import { askLeader, withStoreCause } from "../leader/call-leader.ts";
 import { withReason } from "../portable/held-claim.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { CALL_BOUNDS, CallLimiter } from "../concurrency/call-limiter.ts";
@@ -218,7 +218,7 @@ export class Semaphores {
       );
       if (!local.asked || tookNothing) this.#permits.delete(local);
       else void this.#releaseAtLeader(local, this.#options.self);
-      throw error;
+      throw withStoreCause(error, this.#options.leadership);
     }
   }
 

@@ -98,6 +98,7 @@ export class AlarmAttempts {
     const { keys } = this.options;
     const cached = cue.force ? null : keys.cached(turn.owned);
     const isKnown = cached !== null && cached.alarm.timestamp >= cue.knownTimestamp;
+    turn.enterStage("read");
     const begun =
       (isKnown ? await this.#begin(turn, cue, cached) : null) ??
       (await this.#begin(turn, cue, await keys.load(turn.owned)));
@@ -105,7 +106,9 @@ export class AlarmAttempts {
     if ("kind" in begun) return begun;
     using _ = begun.held;
     const delayMs = this.#wallMs() - (begun.before.at ?? 0);
+    turn.enterStage("handler");
     const end = await this.#callHandler(begun);
+    turn.enterStage("commit");
     if (end.kind === "unended") this.#deciding.onCrash();
     if (end.kind === "uncounted") {
       onTakenBack();
@@ -143,6 +146,7 @@ export class AlarmAttempts {
     }
     using held = new DisposableStack();
     const isDeciding = unended === MAX_UNENDED - 1 && !force;
+    turn.enterStage("handler"); // it may wait for the attempts of other keys
     if (isDeciding && held.use(await this.#deciding.tryAcquire()) === null)
       return { kind: "deferred" };
     const number = attempts + 1;
@@ -152,6 +156,7 @@ export class AlarmAttempts {
       attempts: number,
       unended: unended + 1,
     };
+    turn.enterStage("commit");
     const begun = await keys.commit(owned, stored, { alarm });
     return begun && { turn, prefix, number, timeoutMs, before, stored: begun, held: held.move() };
   }

@@ -78,3 +78,34 @@ test.each([0, LEASE_MS])(
     expect(error).toMatchObject(failure("timeout", "database"));
   },
 );
+
+test("if the database is silent, puts and permits name it on each node, until it responds", () => {
+  const story = new StepStory();
+  const call = { timeoutMs: 2 * LEASE_MS };
+  story.cluster.storeFaults.down = true;
+  const calls = story.cluster.nodes.flatMap(({ core }): Promise<unknown>[] => [
+    core.log.put("k", "v", call),
+    core.semaphores.semaphore("s", 1).acquire(call),
+  ]);
+  for (const error of story.value(Promise.all(calls.map((each) => each.catch(String)))))
+    expect(error).toContain("check the database");
+  story.cluster.storeFaults.down = false;
+  story.pass(3 * LEASE_MS);
+  const semaphore = story.client.core.semaphores.semaphore("other", 1);
+  story.value(semaphore.acquire({ owner: "first" }));
+  expect(story.outcome(semaphore.acquire(call)).error?.message).toEndWith("permit is held)");
+});
+
+test.each([
+  ["its commit", failure("unavailable", "check the database")],
+  ["its handler", failure("timeout", "give a longer timeout")],
+])("a message behind an alarm that waits for %s names that cause", (cause, expected) => {
+  const story = new StepStory({ nodes: 1 });
+  story.handlers.onAlarm = () => {
+    story.cluster.storeFaults.lateMs = (_, what) => (what === "commit" ? 1_000 : 0);
+    return cause === "its handler" ? hang() : undefined;
+  };
+  story.send("alarm:0");
+  story.untilAttempts(1, 5_000);
+  expect(story.outcome(story.start("move", BRIEFLY)).error).toMatchObject(expected);
+});

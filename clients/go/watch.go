@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -139,12 +140,13 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 	if err != nil {
 		return err
 	}
-	var after string // the id after which the next stream starts
+	// The next stream starts after the last appended version. Without one it names the "-" row, so the node notices its loss.
+	var after, version string
 	var last *Entry
 	if start.fromID != nil {
 		after = *start.fromID
 	} else if len(newest) > 0 {
-		last = &newest[0]
+		last, version = &newest[0], newest[0].Version
 		if i := slices.IndexFunc(newest, isAppended); i >= 0 {
 			after = newest[i].ID
 		}
@@ -153,17 +155,17 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 		}
 	}
 	open := func(ctx context.Context, e *endpoint) responseStream[pb.WatchLogResponse] {
-		return e.watchLog(ctx, &pb.WatchLogRequest{Key: key, FromId: proto.String(after), Heartbeats: true})
+		return e.watchLog(ctx, &pb.WatchLogRequest{Key: key, FromId: proto.String(cmp.Or(after, version)), Heartbeats: true})
 	}
 	receive := func(response *pb.WatchLogResponse) error {
 		if response.Entry == nil {
 			return nil
 		}
 		entry := entryOf(response.Entry)
-		if last != nil && isPassed(entry, *last) {
+		if last != nil && isPassed(entry, *last, after) {
 			return nil
 		}
-		if last = &entry; isAppended(entry) {
+		if last, version = &entry, entry.Version; isAppended(entry) {
 			after = entry.ID
 		}
 		if !yield(entry) {
@@ -174,7 +176,8 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 	for {
 		versions := resumedStream[pb.WatchLogResponse]{client: c, what: "Watch", open: open, isEstablished: true}
 		err := versions.follow(ctx, receive)
-		if !errors.Is(err, ErrInvalidArgument) || last == nil || after == "" {
+		fromID := cmp.Or(after, version)
+		if !errors.Is(err, ErrInvalidArgument) || last == nil || fromID == "" {
 			return err
 		}
 		// The last version has been erased, as happens to that of a purge. The watch continues if it has missed nothing.
@@ -182,17 +185,18 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 		if err != nil {
 			return err
 		}
-		if (len(now) == 0 && !last.Deleted) || slices.ContainsFunc(now, isAppended) {
-			return newError(ErrExpired, nil, "Watch: versions of %q after %q may have been deleted: start a new watch", key, after)
+		if (len(now) == 0 && !last.Deleted) || (after != "" && slices.ContainsFunc(now, isAppended)) {
+			return newError(ErrExpired, nil, "Watch: versions of %q after %q may have been deleted: start a new watch", key, fromID)
 		}
-		after = ""
+		after, version = "", ""
 	}
 }
 
-// isPassed reports whether entry is last, or a "-" row that last hides. After a promotion other earlier times are new.
-func isPassed(entry, last Entry) bool {
+// isPassed reports whether entry is last, or an earlier one with the id "-" or after.
+// After a promotion other earlier times are new.
+func isPassed(entry, last Entry, after string) bool {
 	if entry.ID == last.ID {
 		return entry.Time.Equal(last.Time)
 	}
-	return entry.ID == noAppendID && !entry.Time.After(last.Time)
+	return (entry.ID == noAppendID || entry.ID == after) && !entry.Time.After(last.Time)
 }

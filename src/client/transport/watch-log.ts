@@ -56,7 +56,7 @@ export async function* watchLog(
   if (initial && position.current)
     yield create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
-  const request = () => ({ key, fromId: position.after, heartbeats: true });
+  const request = () => ({ key, fromId: position.fromId, heartbeats: true });
   for (let isEstablished = fromId === undefined; ; isEstablished = true) {
     const watch = { method, request, deadline, isEstablished };
     try {
@@ -67,7 +67,7 @@ export async function* watchLog(
     } catch (error) {
       // A node refuses a version that no longer exists.
       if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion) throw error;
-      if (!position.skipErased(await readNewest(true))) throw expiredError(key, position.after);
+      if (!position.skipErased(await readNewest(true))) throw expiredError(key, position.fromId);
     }
   }
 }
@@ -83,9 +83,16 @@ function expiredError(key: string, after: string): HedgerowError {
 /** Position of a watch in its key's versions, for continuing in another stream. */
 class WatchPosition {
   #newest: Entry | null = null;
+  /** Version of the last entry; "" after a node has refused the position. */
+  #version = "";
 
-  /** `after`: id of the version after which the next stream starts; "": with the oldest version. */
-  constructor(public after: string) {}
+  /** `after`: id of the last version that is not `-`; "": none. */
+  constructor(private after: string) {}
+
+  /** Start of the next stream. It names a key's only `-` row, so the node notices if that row is lost. */
+  get fromId(): string {
+    return this.after || this.#version;
+  }
 
   /** The version at the position; null if the key has no value there. */
   get current(): Entry | null {
@@ -94,7 +101,7 @@ class WatchPosition {
 
   /** Whether the next stream starts after a version that did exist. */
   get isAfterSeenVersion(): boolean {
-    return this.#newest !== null && this.after !== "";
+    return this.#newest !== null && this.fromId !== "";
   }
 
   /**
@@ -103,33 +110,38 @@ class WatchPosition {
    */
   begin(newest: readonly Entry[]): void {
     this.#newest = newest[0] ?? null;
+    this.#version = newest[0]?.version ?? "";
     this.after = newest.find(({ id }) => id !== NO_APPEND_ID)?.id ?? "";
   }
 
   /** Moves the position to this version. Returns whether the version is new. */
   pass(entry: Entry): boolean {
-    if (this.#newest !== null && isPassed(entry, this.#newest)) return false;
+    if (this.#newest !== null && isPassed(entry, this.#newest, this.after)) return false;
     this.#newest = entry;
+    this.#version = entry.version;
     if (entry.id !== NO_APPEND_ID) this.after = entry.id;
     return true;
   }
 
   /**
-   * Called when the version `after` has been erased, as each purge's tombstone is in the end. `newest` are the key's
+   * Called when the version `fromId` has been erased, as each purge's tombstone is in the end. `newest` are the key's
    * versions now. Returns false if the watch may have missed a later version.
    */
   skipErased(newest: readonly Entry[]): boolean {
     const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
-    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID)) return false;
+    const mayHaveGap = this.after !== "" && newest.some(({ id }) => id !== NO_APPEND_ID);
+    if (hasMissedDeletion || mayHaveGap) return false;
     this.after = "";
+    this.#version = "";
     return true;
   }
 }
 
-/** Whether the entry is `last`, or a `-` row that `last` hides. After a promotion other earlier timestamps are new. */
-function isPassed(entry: Entry, last: Entry): boolean {
+/** Whether the entry is `last`, or an earlier one with the id `-` or `after`. After a promotion other earlier timestamps are new. */
+function isPassed(entry: Entry, last: Entry, after: string): boolean {
   const order = compare(entry.timestamp, last.timestamp);
-  return entry.id === last.id ? order === 0 : entry.id === NO_APPEND_ID && order <= 0;
+  if (entry.id === last.id) return order === 0;
+  return order <= 0 && (entry.id === NO_APPEND_ID || entry.id === after);
 }
 
 function compare(a: Timestamp | undefined, b: Timestamp | undefined): number {

@@ -1,6 +1,7 @@
 import type { LogEntry } from "../../api/keys.ts";
 import type { WatchOptions } from "../../api/watches.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
+import { versionOf } from "../../portable/version-text.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import { checkVersionId } from "../../store/argument-checks.ts";
 import {
@@ -128,7 +129,7 @@ export class KeyWatch {
     if (fromId !== undefined) checkVersionId(fromId);
     const completeAt = this.options.runtime.clock.now();
     const newest = await reader.readNewest(key, this.operation);
-    const startsAtEnd = fromId === undefined || (fromId === newest?.id && fromId !== NO_APPEND_ID);
+    const startsAtEnd = fromId === undefined || (newest !== null && fromId === versionOf(newest));
     if (startsAtEnd) return advance(START, newest === null ? [] : [newest], completeAt);
     const version = await reader.findVersion(key, fromId, this.operation);
     if (version && version.timestamp > 0) return advance(START, [version], START.completeAt);

@@ -14,7 +14,44 @@ const continuesAfter = (fromId: string): Step[] => [
   { yields: "v3", of: "k" },
 ];
 
+const noAppendRow = (n: number): Fields => ({ ...entry("k", n, 1), id: "-", version: `-@${n}` });
+
+/** The key has only a `-` row, whose version the next node refuses. */
+const REFUSED_ROW: Step[] = [
+  { whenever: "Get", respond: found(noAppendRow(1)) },
+  { call: "watch", key: "k", fromNow: true },
+  {
+    request: "WatchLog",
+    with: { fromId: "-@1" },
+    respond: { message: { entry: noAppendRow(2) }, next: "connection breaks" },
+  },
+  { yields: "-" },
+  { request: "WatchLog", with: { fromId: "-@2" }, as: "resumed", respond: "opened" },
+];
+const REFUSAL: Step = { respondTo: "resumed", respond: { error: "invalid_argument" } };
+
 export const WATCH_STARTS: readonly Case[] = [
+  {
+    name: "if a stream repeats the version before a noAppend row, the watch drops it",
+    steps: [
+      { whenever: "Get", respond: found(noAppendRow(2), entry("k", 1, 1)) },
+      { call: "watch", key: "k", fromNow: true },
+      { request: "WatchLog", with: { fromId: "v1" }, as: "k", respond: version(1) },
+      [{ respondTo: "k", respond: version(3) }, { yields: "v3" }],
+    ],
+  },
+  {
+    name: "if a key's only noAppend row is lost, a resumed watch expires",
+    steps: [REFUSED_ROW, { whenever: "Get", respond: ABSENT }, REFUSAL, { fails: "expired" }],
+  },
+  {
+    name: "if a node refuses the version of a noAppend row, the watch of an existing key continues with its oldest version",
+    steps: [
+      REFUSED_ROW,
+      { whenever: "Get", respond: found(entry("k", 3, 1)) },
+      [REFUSAL, ...continuesAfter("")],
+    ],
+  },
   {
     name: "with initial, a watch yields the current value, and continues after it",
     steps: [

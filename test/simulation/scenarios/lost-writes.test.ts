@@ -40,6 +40,18 @@ describe.each([0, 30_000])("the replica's clock is %d ms behind", (clockLagMs) =
     expect(story.warnings.filter((line) => line.includes("was promoted"))).toHaveLength(3);
   });
 
+  test("if a key's only noAppend row is lost, a watch from its version expires, and a later one is refused", () => {
+    const story = new LifetimeStory({}, { postgres: true });
+    const [leader, follower] = story.leaderFirst();
+    const [version, running] = loseWrites(story, clockLagMs, () => {
+      const { version } = story.put(leader, "key", "lost", { noAppend: true });
+      return [version, new Watcher(follower, version)] as const;
+    });
+    const resumed = new Watcher(leader, version);
+    story.pass(3 * LEASE_MS);
+    expect([running.error?.code, resumed.error?.code]).toEqual(["expired", "invalid_argument"]);
+  });
+
   test("a mirror drops the lost values, and gets the new ones", () => {
     const story = new LifetimeStory({}, { postgres: true });
     const [leader, follower] = story.leaderFirst();

@@ -28,11 +28,11 @@ def _version_of(entry: Entry) -> _Version:
     return _Version(entry.timestamp, entry.id, entry.deleted)
 
 
-def _is_passed(version: _Version, last: _Version) -> bool:
-    """Whether this is `last`, or a `-` row that `last` hides. After a promotion other earlier timestamps are new."""
+def _is_passed(version: _Version, last: _Version, after: str) -> bool:
+    """Whether this is `last`, or an earlier version `-` or `after`. After a promotion other earlier ones are new."""
     if version.id == last.id:
         return version.timestamp == last.timestamp
-    return version.id == NO_APPEND_ID and version.timestamp <= last.timestamp
+    return version.id in (NO_APPEND_ID, after) and version.timestamp <= last.timestamp
 
 
 class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
@@ -42,6 +42,8 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
         super().__init__(streams, KEY)
         self._key = key
         self._after = from_id or ""
+        self._version = ""
+        """Version of the last entry. Empty after a node has refused the position."""
         self._position: Literal["unread", "known", "erased"] = "unread" if from_id is None else "known"
         self._newest: _Version | None = None
         self._reading: time_limit | None = None
@@ -58,7 +60,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
                 response = self._take_response()
             except HedgerowError as error:
                 # A node refuses a version that no longer exists.
-                if error.code != "invalid_argument" or self._newest is None or not self._after:
+                if error.code != "invalid_argument" or self._newest is None or not self._from_id:
                     raise
                 self._position, self._pause = "erased", None
                 break
@@ -79,15 +81,20 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
             self._reading.expire()
         super().suspend()
 
+    @property
+    def _from_id(self) -> str:
+        """Start of the next stream. It names a key's only `-` row, so the node notices if that row is lost."""
+        return self._after or self._version
+
     def _begin_stream(self) -> pb.WatchLogRequest:
-        return pb.WatchLogRequest(key=self._key, from_id=self._after, heartbeats=True)
+        return pb.WatchLogRequest(key=self._key, from_id=self._from_id, heartbeats=True)
 
     def _advance(self, entry: Entry) -> bool:
         """Returns whether the version is new."""
         version = _version_of(entry)
-        if self._newest and _is_passed(version, self._newest):
+        if self._newest and _is_passed(version, self._newest, self._after):
             return False
-        self._newest = version
+        self._newest, self._version = version, entry.version
         if entry.id != NO_APPEND_ID:
             self._after = entry.id
         return True
@@ -104,6 +111,7 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
             self._skip_erased(newest)
         else:
             self._newest = _version_of(newest[0]) if newest else None
+            self._version = newest[0].version if newest else ""
             self._after = next((entry.id for entry in newest if entry.id != NO_APPEND_ID), "")
             self._current = newest[0] if self._initial and newest and not newest[0].deleted else None
         self._position = "known"
@@ -118,10 +126,10 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
     def _skip_erased(self, newest: list[Entry]) -> None:
         """Continues after an erased version, such as a purge's. Raises `expired` if a later one may be missing."""
         was_deleted = self._newest is not None and self._newest.deleted
-        if any(entry.id != NO_APPEND_ID for entry in newest) or not (newest or was_deleted):
-            problem = f"versions of {self._key!r} after {self._after!r} may have been deleted"
+        if (self._after and any(entry.id != NO_APPEND_ID for entry in newest)) or not (newest or was_deleted):
+            problem = f"versions of {self._key!r} after {self._from_id!r} may have been deleted"
             raise HedgerowError("expired", f"{problem}: start a new watch")
-        self._after = ""
+        self._after = self._version = ""
 
 
 class PrefixWatch(ResumedStream[PrefixResponse, Batch]):

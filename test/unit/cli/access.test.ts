@@ -157,6 +157,17 @@ test.skipIf(openssl === null)("a node and a client with its certificate use TLS"
   const distrusted = await status("--server", url);
   expect(distrusted).toMatchObject({ code: 1, stderr: expect.stringContaining("--ca") });
   expect(await status("--server", url.replace("https:", "http:"))).toMatchObject({ code: 1 });
+  // Beside a node, commands accept any certificate, but only at that node's loopback address.
+  const beside = (HEDGEROW_HTTP_ADDR: string, timeout: string) =>
+    cli(["status", "--server", url, "--timeout", timeout], {
+      HEDGEROW_HTTP_ADDR,
+      HEDGEROW_CLIENT_TLS_CERT: cert,
+    });
+  expect(await beside(`:${new URL(url).port}`, "60s")).toMatchObject({ code: 0 });
+  expect(await beside(":1", "3s")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("--ca"),
+  });
   const missing = await status("--server", url, "--ca", join(folder, "none"));
   expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining("--ca ") });
 });

@@ -17,6 +17,8 @@ func mayHedge(request any) bool {
 	switch request.(type) {
 	case *pb.AcquireLockRequest, *pb.AcquireSemaphoreRequest, *pb.AcquireRunRequest, *pb.RenewRunRequest:
 		return false
+	case *pb.PauseScheduleRequest, *pb.ResumeScheduleRequest: // a hedge could outlast its call, and undo the next one
+		return false
 	}
 	return true
 }

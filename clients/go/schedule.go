@@ -279,13 +279,15 @@ func (c *Client) RunSchedule(ctx context.Context, name string) (*RunStatus, erro
 // PauseSchedule makes the whole cluster skip a schedule's times until ResumeSchedule. A running attempt continues, but
 // is not retried. It fails with ErrNotSupported while a member has a release before 0.5.0.
 func (c *Client) PauseSchedule(ctx context.Context, name string) (*ScheduleStatus, error) {
-	response, err := call(ctx, c, policy{what: "PauseSchedule", writes: true}, api.PauseSchedule, &pb.PauseScheduleRequest{Name: name})
+	p := policy{what: "PauseSchedule", writes: true, firstAttemptTime: max(c.timeout/2, minAttemptTime)}
+	response, err := call(ctx, c, p, api.PauseSchedule, &pb.PauseScheduleRequest{Name: name})
 	return response.GetSchedule(), err
 }
 
 // ResumeSchedule ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
 func (c *Client) ResumeSchedule(ctx context.Context, name string) (*ScheduleStatus, error) {
-	response, err := call(ctx, c, policy{what: "ResumeSchedule", writes: true}, api.ResumeSchedule, &pb.ResumeScheduleRequest{Name: name})
+	p := policy{what: "ResumeSchedule", writes: true, firstAttemptTime: max(c.timeout/2, minAttemptTime)}
+	response, err := call(ctx, c, p, api.ResumeSchedule, &pb.ResumeScheduleRequest{Name: name})
 	return response.GetSchedule(), err
 }
 

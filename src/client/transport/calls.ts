@@ -41,8 +41,8 @@ import {
   isOutcomeUnknownToClient,
   isWrite,
   lacksId,
-  mayHedge,
   mayRepeat,
+  slowAttemptRuleOf,
 } from "./retry-rules.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
 import { WatchOpener } from "./watch-opener.ts";
@@ -299,7 +299,7 @@ export class Calls {
       request,
       hasEffect,
       maxAttemptMs,
-      mayHedge: mayHedge(method, idempotency),
+      ifSlow: slowAttemptRuleOf(method, idempotency, request),
     };
     const response = await this.#retrier.run(operation, call, rules);
     options.onHeader?.(response.header);

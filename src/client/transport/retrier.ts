@@ -21,6 +21,7 @@ import {
   type Idempotency,
   isOutcomeUnknownToClient,
   mayRepeat,
+  type SlowAttemptRule,
 } from "./retry-rules.ts";
 import { NotSent } from "./sharing/shared-attempt.ts";
 
@@ -46,8 +47,8 @@ interface AttemptRules {
   readonly request?: Message;
   /** Whether an attempt that the caller interrupts may still take effect. Default false. */
   readonly hasEffect?: boolean;
-  /** Whether a client with one address sends the request again beside a slow attempt. Default false. */
-  readonly mayHedge?: boolean;
+  /** Only with one address. Default "retry". */
+  readonly ifSlow?: SlowAttemptRule;
   /** Maximum milliseconds of an attempt, until a retry at another address or a hedge. Default: no limit. */
   readonly maxAttemptMs?: number;
   /** Time by the client's clock before which a retry must begin. Unlike a deadline, it ends no attempt. Default: none. */
@@ -87,7 +88,7 @@ export class Retrier {
         if (ended !== null) throw new NotSent(ended);
         if (attempt >= retries) return await send(url, operation.remainingMs());
         const sent = send(url, this.#attemptMs(operation, rules));
-        if (!rules.mayHedge || this.addresses.urls.length > 1) return await sent;
+        if (rules.ifSlow !== "hedge" || this.addresses.urls.length > 1) return await sent;
         return await hedgedAttempt(clock, sent, {
           delayMs: () => (attempt < retries ? this.#hedgeDelayMs(operation, rules) : null),
           send: async () => {
@@ -143,12 +144,12 @@ export class Retrier {
 
   /**
    * Timeout of one attempt: leaves time to call another node. An "at most once" call gets all the time, since it is not
-   * repeated after a timeout. With one address only a stream ends early, since it has no hedges.
+   * repeated after a timeout.
    */
   #attemptMs(operation: Operation, rules: AttemptRules): number {
-    const { idempotency, request } = rules;
+    const { idempotency, ifSlow = "retry" } = rules;
     const remainingMs = operation.remainingMs();
-    const endsEarly = this.addresses.urls.length > 1 || request === undefined;
+    const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
   }
 

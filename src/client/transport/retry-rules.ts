@@ -103,9 +103,27 @@ const NEVER_HEDGED: ReadonlySet<string> = new Set<Method>([
   "detach",
 ]);
 
-/** Whether several requests of one unary call may be in flight. */
-export function mayHedge({ localName }: DescMethod, idempotency: Idempotency): boolean {
-  return idempotency !== "at most once" && !NEVER_HEDGED.has(localName);
+/** Changes without an id. A hedge could outlast its call, and undo the caller's next change. */
+const ORDER_DEPENDENT: ReadonlySet<string> = new Set<Method>([
+  "pauseSchedule",
+  "resumeSchedule",
+  "retryAlarms",
+  "addStatePrefix",
+]);
+
+/** The treatment of a slow attempt at the only address: send a hedge beside it, end it and retry, or wait for it. */
+export type SlowAttemptRule = "hedge" | "retry" | "wait";
+
+/** `request` must be a request of the unary `method`. */
+export function slowAttemptRuleOf(
+  { localName }: DescMethod,
+  idempotency: Idempotency,
+  request: unknown,
+): SlowAttemptRule {
+  if (idempotency === "at most once" || NEVER_HEDGED.has(localName)) return "wait";
+  const releasesAnyPermit =
+    localName === "releaseSemaphore" && !(request as { readonly hold?: string }).hold;
+  return releasesAnyPermit || ORDER_DEPENDENT.has(localName) ? "retry" : "hedge";
 }
 
 /** Whether the request is a write that has no id, and is safe to repeat with one. */

@@ -1,7 +1,7 @@
 // "One address" of src/client/DESIGN.md.
 import type { Case, Method, Step } from "../case.ts";
 import { CLAIM_KINDS } from "./claim-kinds.ts";
-import { found, GET, REPEATABLE, WRITTEN } from "./responses.ts";
+import { found, GET, WRITES_WITH_ID, WRITTEN } from "./responses.ts";
 
 const HALF = { min: 4_750, max: 5_250 };
 
@@ -12,7 +12,7 @@ const silent = (request: Method, fields = {}): Step[] => [
 ];
 
 export const ONE_ADDRESS: readonly Case[] = [
-  ...REPEATABLE.map(({ what, call, request, success, returns }): Case => ({
+  ...[GET, ...WRITES_WITH_ID].map(({ what, call, request, success, returns }): Case => ({
     name: `if the only address is silent, ${what} is hedged after half of its time`,
     steps: [
       call,
@@ -21,6 +21,16 @@ export const ONE_ADDRESS: readonly Case[] = [
       { returns, afterMs: 0 },
     ],
   })),
+  {
+    name: "a slow pause of a schedule ends before its next request, which could otherwise undo a later resume",
+    steps: [
+      { call: "pauseSchedule", name: "report" },
+      { request: "PauseSchedule", as: "slow", respond: "nothing" },
+      { aborts: "slow", afterMs: { ...HALF, min: 2_000 } },
+      { request: "PauseSchedule", respond: { message: { schedule: { name: "report" } } } },
+      { returns: null },
+    ],
+  },
   {
     name: "a slow node has a call's whole time, and gets three hedges with the write's id",
     steps: [

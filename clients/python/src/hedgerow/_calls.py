@@ -53,6 +53,8 @@ _MAX_EXPIRED_WRITES = 3
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
 _NEVER_HEDGED = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
 """A second acquisition could get a second grant, and renewals overlap by their own rules."""
+_ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest)
+"""A hedge could outlast its call, and undo the caller's next change. So a slow attempt ends, and is retried."""
 MAX_DURATION = 24 * 86_400
 """Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
 CLOSE_POLL = 0.01
@@ -247,7 +249,8 @@ class Calls:
     def _hedged_attempt(self, call: _Call[Request, Response]) -> Awaitable[Response]:
         """With one address a hedge leaves when a client with several would call the next."""
         attempt = self.attempt(call.method, call.request, self._next_timeout(call))
-        if len(self._connections) > 1 or call.idempotency == "at_most_once" or isinstance(call.request, _NEVER_HEDGED):
+        lacks_hedges = call.idempotency == "at_most_once" or isinstance(call.request, (_NEVER_HEDGED, _ORDER_DEPENDENT))
+        if len(self._connections) > 1 or lacks_hedges:
             return attempt
         return self._hedged.get().run(attempt, lambda: self._send_hedge(call), call.next_hedge_time)
 
@@ -271,7 +274,7 @@ class Calls:
         remaining = max(0.001, call.deadline - now())
         if call.idempotency == "at_most_once":
             return remaining
-        timeout = self.attempt_timeout(remaining)
+        timeout = share_of(remaining) if isinstance(call.request, _ORDER_DEPENDENT) else self.attempt_timeout(remaining)
         return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
 
     def _accept(self, call: _Call[Any, Response], response: Response) -> Response:

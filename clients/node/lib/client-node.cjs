@@ -4113,8 +4113,17 @@ var NEVER_HEDGED = new Set([
   "finishDeliveries",
   "detach"
 ]);
-function mayHedge({ localName }, idempotency) {
-  return idempotency !== "at most once" && !NEVER_HEDGED.has(localName);
+var ORDER_DEPENDENT = new Set([
+  "pauseSchedule",
+  "resumeSchedule",
+  "retryAlarms",
+  "addStatePrefix"
+]);
+function slowAttemptRuleOf({ localName }, idempotency, request) {
+  if (idempotency === "at most once" || NEVER_HEDGED.has(localName))
+    return "wait";
+  const releasesAnyPermit = localName === "releaseSemaphore" && !request.hold;
+  return releasesAnyPermit || ORDER_DEPENDENT.has(localName) ? "retry" : "hedge";
 }
 function lacksId(method, request) {
   if (!isWrite(method))
@@ -5584,7 +5593,7 @@ class Retrier {
         if (attempt >= retries)
           return await send(url, operation.remainingMs());
         const sent = send(url, this.#attemptMs(operation, rules));
-        if (!rules.mayHedge || this.addresses.urls.length > 1)
+        if (rules.ifSlow !== "hedge" || this.addresses.urls.length > 1)
           return await sent;
         return await hedgedAttempt(clock, sent, {
           delayMs: () => attempt < retries ? this.#hedgeDelayMs(operation, rules) : null,
@@ -5632,9 +5641,9 @@ class Retrier {
     return operation.ended === null && neededMs < remainingMs;
   }
   #attemptMs(operation, rules) {
-    const { idempotency, request } = rules;
+    const { idempotency, ifSlow = "retry" } = rules;
     const remainingMs = operation.remainingMs();
-    const endsEarly = this.addresses.urls.length > 1 || request === undefined;
+    const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
   }
   #hedgeDelayMs(operation, rules) {
@@ -6192,7 +6201,7 @@ class Calls {
       request,
       hasEffect,
       maxAttemptMs,
-      mayHedge: mayHedge(method, idempotency)
+      ifSlow: slowAttemptRuleOf(method, idempotency, request)
     };
     const response = await this.#retrier.run(operation, call, rules);
     options.onHeader?.(response.header);
@@ -6364,7 +6373,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, a
   if (initial && position.current)
     yield import_protobuf10.create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
-  const request = () => ({ key, fromId: position.after, heartbeats: true });
+  const request = () => ({ key, fromId: position.fromId, heartbeats: true });
   for (let isEstablished = fromId === undefined;; isEstablished = true) {
     const watch = { method, request, deadline, isEstablished };
     try {
@@ -6377,7 +6386,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, a
       if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion)
         throw error;
       if (!position.skipErased(await readNewest(true)))
-        throw expiredError(key, position.after);
+        throw expiredError(key, position.fromId);
     }
   }
 }
@@ -6389,38 +6398,48 @@ function expiredError(key, after) {
 class WatchPosition {
   after;
   #newest = null;
+  #version = "";
   constructor(after) {
     this.after = after;
+  }
+  get fromId() {
+    return this.after || this.#version;
   }
   get current() {
     return this.#newest?.deleted ? null : this.#newest;
   }
   get isAfterSeenVersion() {
-    return this.#newest !== null && this.after !== "";
+    return this.#newest !== null && this.fromId !== "";
   }
   begin(newest) {
     this.#newest = newest[0] ?? null;
+    this.#version = newest[0]?.version ?? "";
     this.after = newest.find(({ id }) => id !== NO_APPEND_ID)?.id ?? "";
   }
   pass(entry) {
-    if (this.#newest !== null && isPassed(entry, this.#newest))
+    if (this.#newest !== null && isPassed(entry, this.#newest, this.after))
       return false;
     this.#newest = entry;
+    this.#version = entry.version;
     if (entry.id !== NO_APPEND_ID)
       this.after = entry.id;
     return true;
   }
   skipErased(newest) {
     const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
-    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID))
+    const mayHaveGap = this.after !== "" && newest.some(({ id }) => id !== NO_APPEND_ID);
+    if (hasMissedDeletion || mayHaveGap)
       return false;
     this.after = "";
+    this.#version = "";
     return true;
   }
 }
-function isPassed(entry, last) {
+function isPassed(entry, last, after) {
   const order = compare(entry.timestamp, last.timestamp);
-  return entry.id === last.id ? order === 0 : entry.id === NO_APPEND_ID && order <= 0;
+  if (entry.id === last.id)
+    return order === 0;
+  return order <= 0 && (entry.id === NO_APPEND_ID || entry.id === after);
 }
 function compare(a, b) {
   return Number((a?.seconds ?? 0n) - (b?.seconds ?? 0n)) || (a?.nanos ?? 0) - (b?.nanos ?? 0);

@@ -53,15 +53,6 @@ export function bundle(path: string, target: string, runtime: "node" | "bun" = "
       .quiet();
 }
 
-/** Like `bundle`, for a program's text. Images are built inside the repository, so the program finds its packages. */
-export function bundleOfText(source: string, target: string, runtime: "node" | "bun"): Files {
-  return async (rootfs) => {
-    const path = join(rootfs, "../program.ts");
-    await Bun.write(path, source);
-    await bundle(path, target, runtime)(rootfs);
-  };
-}
-
 export function goProgram(name: string, path: string): Files {
   return async (rootfs) => program(name, await buildGoProgram(join(root, path)))(rootfs);
 }

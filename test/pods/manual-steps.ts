@@ -5,7 +5,7 @@ import { blockWith } from "../repo/docs/shell.ts";
 import type { Image } from "./cluster/cluster.ts";
 import type { Database } from "./cluster/database.ts";
 import { type Namespace, poll } from "./cluster/namespace.ts";
-import { bundleOfText, imageOf, program } from "./images.ts";
+import { bundle, imageOf, program } from "./images.ts";
 
 export const PAGE = "docs/operate/deploy.md";
 export const KUSTOMIZATION = blockWith(PAGE, "resources: [../postgres]");
@@ -15,17 +15,17 @@ export const EXPORT_STORE = blockWith(PAGE, "export HEDGEROW_STORE");
 
 /** The guide's two programs with the library. */
 export const GUIDE_IMAGES = {
-  withHttp: libraryImage("with-http", await readExample("service.ts")),
-  withProbes: libraryImage("with-probes", await readExample("service-with-probes.ts")),
+  withHttp: libraryImage("service"),
+  withProbes: libraryImage("service-with-probes"),
 };
 
-function readExample(name: string): Promise<string> {
-  return Bun.file(`${import.meta.dir}/../../examples/deploy/${name}`).text();
-}
-
-function libraryImage(name: string, source: string): Image {
-  const files = [program("bun", process.execPath), bundleOfText(source, "/service.js", "bun")];
-  return imageOf(name, files, ["bun", "/service.js"]);
+function libraryImage(name: string): Image {
+  const service = bundle(`examples/deploy/${name}.ts`, "/service.js", "bun");
+  return imageOf(
+    `guide-${name}`,
+    [program("bun", process.execPath), service],
+    ["bun", "/service.js"],
+  );
 }
 
 /** Steps 2 to 4: the role, the schema and the Secrets. */

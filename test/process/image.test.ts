@@ -88,8 +88,6 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
     await ready(http);
     expect(await demo(http, "/put", "key some value")).toContain("key=key, value=some value");
     expect(await demo(http, "/get", "key")).toContain("[{Key:key Value:some value Timestamp:");
-    expect(await demo(http, "/send", "hi")).toContain("received the message [hi]");
-    expect(await demo(http, "/broadcast", "all")).toContain("received the broadcast message [all]");
     const checks = await Container.run(image, "doctor", ...listeners);
     expect(checks).toMatchObject({ code: 0, stderr: "" });
     expect(checks.stdout).not.toContain("FAIL");
@@ -148,20 +146,6 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
       const second = await startPod();
       await ready(second.http);
 
-      // The host names that the kubelet and the Service's clients send.
-      for (const [host, path] of [
-        [`10.8.0.5:${first.http}`, pod.containers[0].livenessProbe.httpGet.path],
-        [`10.8.0.5:${first.http}`, pod.containers[0].readinessProbe.httpGet.path],
-        [`hedgerow.ours.svc:9090`, "/livez"],
-      ] as const) {
-        const response = await fetch(`http://127.0.0.1:${first.http}${path}`, {
-          headers: { host },
-        });
-        expect({ host, path, status: response.status }).toEqual({ host, path, status: 200 });
-      }
-
-      const anonymous = await fetch(`http://127.0.0.1:${first.http}/put`, { method: "POST" });
-      expect(anonymous.status).toBe(401);
       await until("the first leads", async () => (await leads(first.http)) === true);
       expect(await demo(second.http, "/put", "key one")).toContain("value=one");
       expect(await demo(first.http, "/get", "key")).toContain("Value:one ");

@@ -1,4 +1,4 @@
 /** Writes a self-signed certificate for `localhost`, and its key. */
-export async function writeCertificate(path: string, keyPath = `${path}.key`): Promise<void> {
-  await Bun.$`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${keyPath} -out ${path} -subj /CN=localhost -addext subjectAltName=DNS:localhost`.quiet();
+export async function writeCertificate(path: string): Promise<void> {
+  await Bun.$`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${path}.key -out ${path} -subj /CN=localhost -addext subjectAltName=DNS:localhost`.quiet();
 }

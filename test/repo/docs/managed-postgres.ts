@@ -1,8 +1,6 @@
-import { chmod } from "node:fs/promises";
 import { join } from "node:path";
 import { atEnd } from "../../kit/at-end.ts";
 import { findPostgres, PostgresServer } from "../../kit/postgres/server.ts";
-import { writeCertificate } from "../deploy/certificate.ts";
 
 interface ManagedPostgres {
   /** Runs SQL in `my_database` as its owner. */
@@ -12,8 +10,6 @@ interface ManagedPostgres {
   readonly host: string;
   /** Variables with which a shell finds PostgreSQL's programs, and connects as the administrator. */
   readonly env: Readonly<Record<string, string>>;
-  /** Makes the role `hedgerow` need TLS. Writes the root certificate to `path`, and returns the examples for `verify-full`. */
-  readonly requireTls: (path: string) => Promise<Record<string, string>>;
 }
 
 /** Starts a server whose administrator is no superuser, as at a hosted service. The server ends with the test. */
@@ -40,24 +36,6 @@ export async function managedPostgres(): Promise<ManagedPostgres> {
       PGHOST: "127.0.0.1",
       PGPORT: `${server.port}`,
       PGUSER: "admin",
-    },
-    requireTls: async (path) => {
-      const data = join(server.folder, "data");
-      await writeCertificate(path, join(data, "server.key"));
-      await Bun.write(join(data, "server.crt"), Bun.file(path));
-      await chmod(join(data, "server.key"), 0o600);
-      server.own("data/server.key");
-      await Bun.write(
-        join(data, "pg_hba.conf"),
-        "hostnossl all hedgerow all reject\nhost all all all trust\n",
-      );
-      await server.sql("ALTER SYSTEM SET ssl = on");
-      await server.stop("SIGINT");
-      await server.restart();
-      return {
-        "db.example:5432": `localhost:${server.port}`,
-        "sslmode=require": "sslmode=verify-full",
-      };
     },
   };
 }

@@ -1,14 +1,16 @@
-// Follows operate/upgrade.md on a real PostgreSQL, with pods of older releases as processes.
+// Follows operate/upgrade.md on a real PostgreSQL, with older releases in real pods.
 import { expect, test } from "bun:test";
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { version } from "../../../package.json";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { LONG } from "../../kit/long.ts";
 import { freePort } from "../../kit/ports.ts";
 import { findPostgres } from "../../kit/postgres/server.ts";
-import { RELEASE_104A0BD9, RELEASES, LAST_RELEASE } from "../../kit/released.ts";
-import { until } from "../../kit/wait.ts";
-import { LoopbackNamespace } from "./loopback-namespace.ts";
+import { type Release, RELEASE_104A0BD9, RELEASES, LAST_RELEASE } from "../../kit/released.ts";
+import { type Namespace, poll } from "../../pods/cluster/namespace.ts";
+import { hedgerowImage } from "../../pods/images.ts";
+import { describeInPods } from "../../pods/scenario.ts";
 import { managedPostgres } from "./managed-postgres.ts";
 import { ROOT } from "./manual.ts";
 import { blockWith, runCommands } from "./shell.ts";
@@ -22,50 +24,55 @@ const TOKEN = "--token-file /etc/hedgerow/clients/tokens";
 /** The releases with a Deployment on PostgreSQL. Of the older ones the long run has the last with log format 1. */
 const DEPLOYED = LONG ? [RELEASE_104A0BD9, LAST_RELEASE] : [LAST_RELEASE];
 
-test.skipIf(findPostgres() === null || Bun.which("kubectl") === null).each(DEPLOYED)(
-  "the steps of operate/upgrade.md update a Deployment of $name and roll it back, and its keys stay",
-  async (release) => {
-    const olderVersion: string = JSON.parse(release.text("package.json")).version;
-    // The older release has neither that flag nor that parameter.
-    const lacking =
-      release === LAST_RELEASE
-        ? {}
-        : { "--store-secret hedgerow-store": "", "?schema=hedgerow": "" };
-    const namespace = await LoopbackNamespace.create();
-    const older = await release.extract(join(namespace.folder, "older"));
-    namespace.images.set(`registry.example/hedgerow:${olderVersion}`, [process.execPath, older]);
-    const { admin, examples } = await managedPostgres();
-    await admin(blockWith(DEPLOY, "CREATE ROLE"));
-    await namespace.run(
-      `hedgerow() { '${process.execPath}' '${older}' "$@"; }
-      ${blockWith(DEPLOY, "export HEDGEROW_STORE", { ...examples, ...lacking })}
-      ${blockWith(DEPLOY, "secret generic hedgerow-clients")}
-      ${blockWith(DEPLOY, "my-namespace --image", { [version]: olderVersion, ...lacking })}
-      kubectl -n my-namespace rollout status deployment/hedgerow
-      ${IN_POD} put before old ${TOKEN}`,
-    );
-    expect(await namespace.run(blockWith(PAGE, "--version"))).toStartWith(`${olderVersion}\n`);
+async function updateAndRollBack(namespace: Namespace, release: Release): Promise<void> {
+  const olderVersion: string = JSON.parse(release.text("package.json")).version;
+  // The older release has neither that flag nor that parameter.
+  const lacking =
+    release === LAST_RELEASE ? {} : { "--store-secret hedgerow-store": "", "schema=hedgerow&": "" };
+  const sources = await temporaryFolder();
+  await release.extract(sources, "scripts");
+  await Bun.$`${process.execPath} scripts/build.ts`.cwd(sources).quiet();
+  const older = join(namespace.folder, "hedgerow");
+  await cp(join(sources, "dist/hedgerow"), older);
+  await namespace.cluster.load(hedgerowImage(olderVersion, (path) => cp(older, path)));
+  await namespace.shell(
+    `hedgerow() { '${older}' "$@"; }
+    ${blockWith(DEPLOY, "export HEDGEROW_STORE", lacking)}
+    ${blockWith(DEPLOY, "my-namespace --image", { [version]: olderVersion, ...lacking })}
+    kubectl -n my-namespace rollout status deployment/hedgerow
+    ${IN_POD} put before old ${TOKEN}`,
+  );
+  expect(await namespace.shell(blockWith(PAGE, "--version"))).toStartWith(`${olderVersion}\n`);
 
-    expect(await namespace.run(blockWith(PAGE, "get secret"))).toMatch(/^ok +store /m);
-    await namespace.run(blockWith(PAGE, "set image"));
-    const status = () => namespace.run(`${IN_POD} status ${TOKEN}`);
-    await until("format 2", async () => /^log +format 2$/m.test(await status()), 60_000);
-    const checked = await namespace.run(blockWith(PAGE, "/hedgerow status"));
-    expect(
-      checked.match(new RegExp(` participant +\\d+ +${RegExp.escape(version)}$`, "gm")),
-    ).toHaveLength(3);
-    expect(checked).toContain(`${version} everywhere`);
-    await namespace.run(`${IN_POD} put after new --ttl 1h ${TOKEN}`);
+  expect(await namespace.shell(blockWith(PAGE, "get secret"))).toMatch(/^ok +store /m);
+  await namespace.shell(blockWith(PAGE, "set image"));
+  await namespace.untilRolledOut();
+  await poll("format 2", async () => /^log +format 2$/m.test(await namespace.hedgerow("status")));
+  const checked = await namespace.shell(blockWith(PAGE, "/hedgerow status"));
+  expect(
+    checked.match(new RegExp(` participant +\\d+ +${RegExp.escape(version)}$`, "gm")),
+  ).toHaveLength(3);
+  expect(checked).toContain(`${version} everywhere`);
+  await namespace.hedgerow("put", "after", "new", "--ttl", "1h");
 
-    await namespace.run(blockWith(PAGE, "rollout undo"));
-    expect(await namespace.run(`${IN_POD} --version`)).toBe(`${olderVersion}\n`);
-    const values = await namespace.run(
-      `${IN_POD} get before ${TOKEN}; ${IN_POD} get after ${TOKEN}`,
+  await namespace.shell(blockWith(PAGE, "rollout undo"));
+  await namespace.untilRolledOut();
+  expect(await namespace.hedgerow("--version")).toBe(`${olderVersion}\n`);
+  const values = await namespace.shell(
+    `${IN_POD} get before ${TOKEN}; ${IN_POD} get after ${TOKEN}`,
+  );
+  expect(values).toMatch(/\bold\n.*\bnew\n$/s);
+  expect(namespace.restartedContainers()).toEqual([]);
+}
+
+describeInPods("the steps of operate/upgrade.md", (scenario) => {
+  for (const release of DEPLOYED) {
+    scenario(
+      `update a Deployment of ${release.name} and roll it back, and its keys stay`,
+      (namespace) => updateAndRollBack(namespace, release),
     );
-    expect(values).toMatch(/\bold\n.*\bnew\n$/s);
-  },
-  TIMEOUT_MS,
-);
+  }
+});
 
 test.skipIf(findPostgres() === null)(
   "a user with the rights of operate/postgres.md sees the owner's migration of older tables",

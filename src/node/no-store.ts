@@ -1,6 +1,7 @@
 import { HedgerowError } from "../errors.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
 import type { Leadership } from "../lease/lease.ts";
+import type { StoreParts } from "./store-parts.ts";
 
 // Stand-ins for the parts that a node without a store lacks.
 
@@ -17,6 +18,25 @@ export function missingPart<Part extends object>(
 }
 
 export const NO_LEADERSHIP: Leadership = { heldLease: () => null, invalidate() {} };
+
+/** The log's parts, as errors name them on a node without a store. */
+const LOG_FEATURES: Readonly<Record<string, string>> = {
+  reader: "a read of keys",
+  writer: "a write of keys",
+};
+
+export const MISSING_STORE_PARTS: StoreParts = {
+  election: null,
+  owners: null,
+  leadership: NO_LEADERSHIP,
+  handover: missingPart("a leader"),
+  rotation: missingPart("a leader"),
+  log: missingPart((member) => LOG_FEATURES[member] ?? member),
+  locks: missingPart("a lock"),
+  semaphores: missingPart("a semaphore"),
+  claims: missingPart("a list of locks"),
+  schedules: missingPart("a schedule"),
+};
 
 /** The leader directory of a node without a store. Calls to the leader fail here, before anything is sent. */
 export class NoLeaders extends LeaderDirectory {

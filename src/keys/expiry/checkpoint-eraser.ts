@@ -1,6 +1,6 @@
 import { NO_APPEND_ID } from "../../store/ports.ts";
 import { BackgroundLoop } from "./background-loop.ts";
-import { PAGE } from "./due-feed.ts";
+import { PAGE } from "./due-reader.ts";
 import { duePrefix, parseDueRow } from "./due-rows.ts";
 import { CHECKPOINT_KEY, type Checkpoint, parseCheckpoint } from "./erasure-checkpoint.ts";
 import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";

@@ -1,6 +1,6 @@
 import { BACKGROUND, type StoredEntry } from "../../store/ports.ts";
 import { BackgroundLoop, REST } from "./background-loop.ts";
-import { PAGE } from "./due-feed.ts";
+import { PAGE } from "./due-reader.ts";
 import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 

@@ -5,7 +5,7 @@ import { leaseTiming } from "../../lease/timing.ts";
 import { isUsersRow } from "../../store/reserved-names.ts";
 import type { Fence, LockRow } from "../../store/ports.ts";
 import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
-import { DueScan } from "./due-feed.ts";
+import { DueScan } from "./due-reader.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 

@@ -1,6 +1,6 @@
 import { BackgroundLoop } from "./background-loop.ts";
 import { DelayedReader } from "./delayed-reader.ts";
-import { DueScan } from "./due-feed.ts";
+import { DueScan } from "./due-reader.ts";
 import { DUE_KINDS, duePrefix, type DueVersion, isSameVersion, parseDueRow } from "./due-rows.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";

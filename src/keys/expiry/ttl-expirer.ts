@@ -1,5 +1,5 @@
 import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
-import { DueScan } from "./due-feed.ts";
+import { DueScan } from "./due-reader.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";

@@ -30,7 +30,7 @@ import type {
 } from "../../api/watches.ts";
 import { checkPrefix } from "./prefix-rules.ts";
 import { CommitReporter } from "../watch/commit-reporter.ts";
-import { FeedServer } from "../watch/feed-server.ts";
+import { CommitNoticeServer } from "../watch/commit-notice-server.ts";
 import { Watchers } from "../watch/watchers.ts";
 
 /** Default timeout of a read, in milliseconds. */
@@ -39,7 +39,7 @@ const READ_TIMEOUT_MS = 10_000;
 /**
  * The reading half of the log. Each node reads from its own connection to the store.
  *
- * Single reads pass a `CallLimiter`. `Watchers` has this node's watches, and asks the leader's `FeedServer` when to
+ * Single reads pass a `CallLimiter`. `Watchers` has this node's watches, and asks the leader's `CommitNoticeServer` when to
  * read. That server learns of the leader's commits directly, and of other nodes' commits from their `CommitReporter`.
  */
 export class LogReader {
@@ -48,13 +48,13 @@ export class LogReader {
   /** Reads need no leader, so they do not wait behind puts. */
   readonly #reads: CallLimiter;
   readonly #watchers: Watchers;
-  readonly #server: FeedServer;
+  readonly #server: CommitNoticeServer;
   readonly #reporter: CommitReporter;
 
   constructor(private readonly options: StoredLogOptions) {
     this.#reads = new CallLimiter(options.runtime.clock, options.shutdown);
     this.#watchers = new Watchers(options);
-    this.#server = new FeedServer(options, (error) => this.#watchers.reportOutage(error));
+    this.#server = new CommitNoticeServer(options, (error) => this.#watchers.reportOutage(error));
     this.#reporter = new CommitReporter(options, this.notices);
   }
 

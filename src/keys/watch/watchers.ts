@@ -8,7 +8,7 @@ import { checkUserKey } from "../../store/reserved-names.ts";
 import { checkPrefix } from "../read/prefix-rules.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../api/watches.ts";
-import { CommitFeed } from "./commit-feed.ts";
+import { CommitNoticeClient } from "./commit-notice-client.ts";
 import { KeyWatch } from "./key-watch.ts";
 import { type MeteredWatch, PAGE_METER } from "./page-meter.ts";
 import { PrefixWatch } from "./prefix-watch.ts";
@@ -26,7 +26,7 @@ type OpenWatch<T> = (operation: Operation, uses: DisposableStack) => AsyncIterab
 
 /**
  * All watchers on this node. Each is a `KeyWatch` or a `PrefixWatch`, which reads from the store at its own pace and
- * delays no other. Those of one key or prefix share one of the `WatchTargets`. The `CommitFeed` notifies the targets of
+ * delays no other. Those of one key or prefix share one of the `WatchTargets`. The `CommitNoticeClient` notifies the targets of
  * writes.
  */
 export class Watchers {
@@ -35,14 +35,14 @@ export class Watchers {
 
   constructor(private readonly options: StoredLogOptions) {
     this.#targets = new WatchTargets(options, (change) => {
-      if (change === "added") feed.renew();
-      else if (this.#targets.size === 0) feed.interrupt();
+      if (change === "added") notices.renew();
+      else if (this.#targets.size === 0) notices.interrupt();
     });
-    const feed = new CommitFeed(options, this.#targets);
+    const notices = new CommitNoticeClient(options, this.#targets);
     // A caller that has not asked for the next version sees the end later. No timer may wait for that caller.
     const stop = () => {
       this.#targets.stop();
-      feed.interrupt();
+      notices.interrupt();
     };
     options.shutdown.addEventListener("abort", stop, { once: true });
   }

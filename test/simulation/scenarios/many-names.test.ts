@@ -1,7 +1,7 @@
 // A node that watches more keys and prefixes than its requests list.
 import { afterEach, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { type AwaitCommitsRequest, ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
-import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-feed.ts";
+import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-notice-client.ts";
 import { PrefixPageSource } from "../../../src/keys/watch/prefix-page-source.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import type { LogStore } from "../../../src/store/ports.ts";

@@ -1,6 +1,6 @@
 // Controls of the checkers for transactions, deletes, lifetimes and reads by prefix.
 import { describe, setDefaultTimeout, test } from "bun:test";
-import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-feed.ts";
+import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-notice-client.ts";
 import type { Commit, LogStore, StoredEntry } from "../../../src/store/ports.ts";
 import { expectFound } from "../control.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";

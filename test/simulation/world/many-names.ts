@@ -1,4 +1,4 @@
-import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-feed.ts";
+import { MAX_LISTED_NAMES } from "../../../src/keys/watch/commit-notice-client.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "./cluster.ts";
 import type { PrefixReaders } from "./prefix-readers.ts";
 import { WatchWorkload } from "./watch-workload.ts";

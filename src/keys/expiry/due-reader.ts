@@ -25,7 +25,7 @@ const SCAN_GAP_MS = 5_000;
 const REPORT_TIMEOUT_MS = 3_000;
 
 /** Reads each due row that is written during the term, whichever node or cluster commits it. */
-export class DueFeed {
+export class DueReader {
   readonly #loop: BackgroundLoop;
   #position: number;
   #readAt = -Infinity;
@@ -92,7 +92,7 @@ export function idlePollMs({ options }: ExpiryTerm): number {
   return Math.max(20_000, 4 * options.leaseMs);
 }
 
-/** Reads the due rows of one kind up to a position, in pages. The `DueFeed` has the later ones. */
+/** Reads the due rows of one kind up to a position, in pages. The `DueReader` has the later ones. */
 export class DueScan<Kind extends DueKind> {
   isComplete = false;
   #after: string | null = null;

@@ -14,11 +14,11 @@ const MAX_WAIT_MS = 10_000;
 const LOOK_BACK_MS = 10_000;
 
 /**
- * The leader's side of the commit feeds. `RecentCommits` holds the written keys and the waiting requests. The keys come
+ * The leader's side of the commit notices. `RecentCommits` holds the written keys and the waiting requests. The keys come
  * from the leader's own commits, from reports of other nodes, and from a `ChangeScanner` while a member may be writing
  * without a way to report.
  */
-export class FeedServer {
+export class CommitNoticeServer {
   readonly #commits: RecentCommits;
   readonly #scanner: ChangeScanner;
   /** Time of the last sign of a cut-off member. */

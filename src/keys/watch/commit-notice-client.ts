@@ -10,7 +10,7 @@ import type { WatchTargets } from "./watch-targets.ts";
 
 /** Maximum milliseconds between two responses of the leader. The node then polls again. */
 const WAIT_MS = 500;
-/** Milliseconds without a response after which the feed is broken. */
+/** Milliseconds without a response after which the leader counts as silent. */
 const SILENCE_MS = 1_000;
 /** Timeout of a request with all its attempts, in milliseconds. */
 const TIMEOUT_MS = 12_000;
@@ -46,7 +46,7 @@ type Unreported = "none" | "prefixes" | "any";
  * While the leader is silent or unreachable, nodes commit by themselves, so a `ChangeScanner` reads the table instead.
  * Nothing runs while nothing is watched.
  */
-export class CommitFeed {
+export class CommitNoticeClient {
   /** The leader's commits that this node knows. */
   #seen = { token: 0n, since: 0n };
   /** The leader's count when all prefixes last caught up. */

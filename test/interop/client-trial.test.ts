@@ -1,4 +1,6 @@
 // One trial of faults for the clients of all languages: client-trial/DRIVER.md. client-controls.test.ts has its control.
+// It checks promises 4, 7, 8, 10, 19, 20, 23 to 25, a part of 27, and topics. A node is killed only while all nodes list
+// each other, so no message falls under the exception for unlisted nodes.
 import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
 import {

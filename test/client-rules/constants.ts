@@ -26,7 +26,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 50,
       why: "A short fault stays unnoticed, and a failing node gets no busy loop.",
       typescript: "retrier.ts PAUSE.first, retry-pause.ts PAUSE_MS.first",
-      python: "_calls.py FIRST_PAUSE",
+      python: "_transport/calls.py FIRST_PAUSE",
       go: "initialBackoff",
     },
     {
@@ -34,7 +34,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "Thousands of watches may wait for the database, and each read has had its own back-off.",
       typescript: "client-watches.ts RESTART_PAUSE_MS",
-      python: "_position_reads.py _RESTART_PAUSE",
+      python: "_watches/position_reads.py _RESTART_PAUSE",
       go: "watchRestartPause",
     },
     {
@@ -42,7 +42,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "A client finds a node that has recovered within a second.",
       typescript: "retrier.ts PAUSE.longest, retry-pause.ts PAUSE_MS.longest",
-      python: "_calls.py LONGEST_PAUSE",
+      python: "_transport/calls.py LONGEST_PAUSE",
       go: "maxBackoff",
     },
     {
@@ -50,7 +50,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "A busy node may need that long, and should not be left for it.",
       typescript: "retrier.ts MIN_ATTEMPT_MS",
-      python: "_calls.py _MIN_ATTEMPT",
+      python: "_transport/calls.py _MIN_ATTEMPT",
       go: "minAttemptTime",
     },
     {
@@ -58,7 +58,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 50,
       why: "A shorter retry would time out too, and skip a working node.",
       typescript: "retrier.ts MIN_RETRY_MS",
-      python: "_calls.py _MIN_RETRY",
+      python: "_transport/calls.py _MIN_RETRY",
       go: "minRetryTime",
     },
     {
@@ -66,7 +66,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 3,
       why: "A new connection may reach the vanished pod again, but each hedge loads a slow node.",
       typescript: "hedged-attempt.ts MAX_HEDGES",
-      python: "_hedged_attempts.py _MAX_HEDGES",
+      python: "_transport/hedged_attempts.py _MAX_HEDGES",
       go: "maxHedges",
     },
     {
@@ -74,7 +74,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "Many calls may time out at a node that is only slow.",
       typescript: "node-http.ts MIN_RECONNECT_MS",
-      python: "_connection.py _MIN_RECONNECT_INTERVAL",
+      python: "_transport/connection.py _MIN_RECONNECT_INTERVAL",
       go: "minReconnectInterval",
     },
     {
@@ -82,7 +82,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 45_000,
       why: "The leader erases no id sooner than a minute after its write.",
       typescript: "log-time.ts VALID_MS",
-      python: "_log_time.py _WRITE_VALIDITY",
+      python: "_transport/log_time.py _WRITE_VALIDITY",
       go: "writeValidity",
     },
     {
@@ -90,7 +90,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 15_000,
       why: "Three attempts fit into the write's valid time.",
       typescript: "calls.ts MAX_WRITE_ATTEMPT_MS",
-      python: "_calls.py _MAX_WRITE_ATTEMPT",
+      python: "_transport/calls.py _MAX_WRITE_ATTEMPT",
       go: "maxWriteAttemptTime",
     },
     {
@@ -98,7 +98,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 300_000,
       why: "The estimate is then 15 s early, which leaves a write 30 s.",
       typescript: "log-time.ts FRESH_MS",
-      python: "_log_time.py _MAX_READING_AGE",
+      python: "_transport/log_time.py _MAX_READING_AGE",
       go: "maxReadingAge",
     },
     {
@@ -106,7 +106,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 3,
       why: "One jump of the log's clock costs one. A clock that keeps jumping must not cause a loop.",
       typescript: "calls.ts MAX_VALID_TIMES",
-      python: "_calls.py _MAX_EXPIRED_WRITES",
+      python: "_transport/calls.py _MAX_EXPIRED_WRITES",
       go: "maxExpiredWrites",
     },
   ],
@@ -116,7 +116,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 2,
       why: "The node works on one while the next travels. More would make the batches smaller.",
       typescript: "call-queue.ts MAX_IN_FLIGHT",
-      python: "_call_queue.py _MAX_IN_FLIGHT",
+      python: "_transport/call_queue.py _MAX_IN_FLIGHT",
       go: "maxInFlight",
     },
     {
@@ -124,7 +124,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 20,
       why: "It is longer than a usual commit, and bounds the delay behind a slow request.",
       typescript: "call-queue.ts LATE_MS",
-      python: "_call_queue.py LATE_AFTER",
+      python: "_transport/call_queue.py LATE_AFTER",
       go: "lateAfter",
     },
     {
@@ -132,7 +132,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 256,
       why: "The cost of the request is then negligible, and one failure hits few calls.",
       typescript: "call-queue.ts MAX_BATCH_CALLS",
-      python: "_call_queue.py _MAX_BATCH_CALLS",
+      python: "_transport/call_queue.py _MAX_BATCH_CALLS",
       go: "maxBatchCalls",
     },
     {
@@ -140,7 +140,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 262_144,
       why: "It stays well below the 1 MiB that nginx accepts by default.",
       typescript: "call-queue.ts MAX_BATCH_BYTES",
-      python: "_call_queue.py _MAX_BATCH_BYTES",
+      python: "_transport/call_queue.py _MAX_BATCH_BYTES",
       go: "maxBatchBytes",
     },
     {
@@ -148,7 +148,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 65_536,
       why: "A larger call gains little from sharing, and would delay the small ones.",
       typescript: "call-queue.ts MAX_CALL_BYTES",
-      python: "_shared_requests.py _MAX_CALL_BYTES",
+      python: "_transport/shared_requests.py _MAX_CALL_BYTES",
       go: "maxSharedRequest",
     },
     {
@@ -156,7 +156,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 40,
       why: "They cover the method's name, the timeout and protobuf's tags.",
       typescript: "call-queue.ts CALL_OVERHEAD_BYTES",
-      python: "_call_queue.py _CALL_OVERHEAD",
+      python: "_transport/call_queue.py _CALL_OVERHEAD",
       go: "batchedCallOverhead",
     },
     {
@@ -164,7 +164,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 60_000,
       why: "An older node gets few useless requests, and its update is noticed soon.",
       typescript: "call-queue.ts REFUSED_MS",
-      python: "_call_queue.py _UNSUPPORTED_PAUSE",
+      python: "_transport/call_queue.py _UNSUPPORTED_PAUSE",
       go: "refusalTime",
     },
   ],
@@ -216,7 +216,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 10_000,
       why: "All users of a lock must give the same lease, whatever their language.",
       typescript: "checks/locks.ts DEFAULT_LOCK_LEASE_MS",
-      python: "_claims.py DEFAULT_LEASE",
+      python: "_claims/claims.py DEFAULT_LEASE",
       go: "defaultLease",
     },
     {
@@ -224,7 +224,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 8_000,
       why: "Proxies end requests that are quiet for longer.",
       typescript: "grant-wait.ts LONGEST_WAIT_MS",
-      python: "_claims.py _MAX_WAIT",
+      python: "_claims/claims.py _MAX_WAIT",
       go: "maxWait",
     },
     {
@@ -232,7 +232,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 7_000,
       why: "The request before times out 5 s after its wait, which leaves 2 s for a new connection.",
       typescript: "grant-wait.ts LAST_WAIT_MS",
-      python: "_claims.py _LAST_WAIT",
+      python: "_claims/claims.py _LAST_WAIT",
       go: "lastWait",
     },
     {
@@ -240,7 +240,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 5_000,
       why: "A node may have to find a new leader first. After that it counts as hanging.",
       typescript: "claim-calls.ts RESPONSE_MS",
-      python: "_grant_requests.py RESPONSE_TIMEOUT",
+      python: "_claims/grant_requests.py RESPONSE_TIMEOUT",
       go: "responseTimeout",
     },
     {
@@ -248,7 +248,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 250,
       why: "The node ends the wait itself, and its response may be on its way.",
       typescript: "client-claims.ts DEADLINE_GRACE_MS",
-      python: "_claims.py _DEADLINE_GRACE",
+      python: "_claims/claims.py _DEADLINE_GRACE",
       go: "deadlineGrace",
     },
     {
@@ -256,7 +256,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "A grant may be on its way, and only its token releases it.",
       typescript: "cancelable-wait.ts CANCELED_OPEN_MS",
-      python: "_cancel_wait.py CANCELED_OPEN",
+      python: "_claims/cancel_wait.py CANCELED_OPEN",
       go: "canceledOpenTime",
     },
     {
@@ -264,7 +264,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 10,
       why: "A lease that is almost over must not cause a busy loop.",
       typescript: "lease-renewer.ts MIN_INTERVAL_MS, attachment-renewer.ts MIN_RENEW_AFTER_MS",
-      python: "_claim.py _MIN_RENEWAL_INTERVAL, attachment.py _MIN_RENEWAL_INTERVAL",
+      python: "_claims/claim.py _MIN_RENEWAL_INTERVAL, attachment.py _MIN_RENEWAL_INTERVAL",
       go: "minRenewalInterval",
     },
     {
@@ -272,7 +272,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "Timers do not count a suspend of the machine.",
       typescript: "lease-renewer.ts CHECK_EVERY_MS, grant-table.ts CHECK_EVERY_MS",
-      python: "_claim.py _MAX_TICK_INTERVAL, grants.py _MAX_TICK_INTERVAL",
+      python: "_claims/claim.py _MAX_TICK_INTERVAL, grants.py _MAX_TICK_INTERVAL",
       go: "maxCheckInterval",
     },
     {
@@ -280,7 +280,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 5_000,
       why: "After half a default lease, a release would save the waiters little.",
       typescript: "client-claim.ts RELEASE_MS",
-      python: "_claim.py _RELEASE_TIMEOUT",
+      python: "_claims/claim.py _RELEASE_TIMEOUT",
       go: "releaseTimeout",
     },
     {
@@ -288,7 +288,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 500,
       why: "The claim has probably ended, and the node may be gone.",
       typescript: "client-claim.ts RELEASE_LOST_MS",
-      python: "_claim.py _LOST_RELEASE_TIMEOUT",
+      python: "_claims/claim.py _LOST_RELEASE_TIMEOUT",
       go: "lostReleaseTimeout",
     },
     {
@@ -346,7 +346,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 300_000,
       why: "If the task fails in all processes, the lock must not circle among them.",
       typescript: "locked-tasks.ts YIELD_EVERY_MS",
-      python: "_while_locked.py _YIELD_INTERVAL",
+      python: "_claims/while_locked.py _YIELD_INTERVAL",
       go: "yieldInterval",
     },
     {
@@ -354,7 +354,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 1_000,
       why: "The acquisition has made its own quick retries already.",
       typescript: "locked-tasks.ts PAUSE_MS.first",
-      python: "_while_locked.py _FIRST_PAUSE",
+      python: "_claims/while_locked.py _FIRST_PAUSE",
       go: "initialLockBackoff",
     },
     {
@@ -362,7 +362,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 10_000,
       why: "After an outage the task starts within a default lease.",
       typescript: "locked-tasks.ts PAUSE_MS.longest",
-      python: "_while_locked.py _LONGEST_PAUSE",
+      python: "_claims/while_locked.py _LONGEST_PAUSE",
       go: "maxLockBackoff",
     },
     {
@@ -380,7 +380,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 12_000,
       why: "Nodes send a heartbeat after 8 quiet seconds.",
       typescript: "idle-timeout.ts IDLE_TIMEOUT_MS",
-      python: "_connection.py STREAM_IDLE_TIMEOUT",
+      python: "_transport/connection.py STREAM_IDLE_TIMEOUT",
       go: "watchIdleTimeout",
     },
     {
@@ -388,7 +388,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 3,
       why: "A replaced token gets its chance, and a wrong one still fails the watch.",
       typescript: "resumed-stream.ts MAX_REOPENINGS",
-      python: "_resumed_stream.py _MAX_UNAUTHENTICATED_REOPENS",
+      python: "_watches/resumed_stream.py _MAX_UNAUTHENTICATED_REOPENS",
       go: "maxUnauthenticatedReopens",
     },
     {
@@ -396,7 +396,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 30_000,
       why: "A large prefix needs longer than a call.",
       typescript: "portable/mirror.ts SYNC_TIMEOUT_MS",
-      python: "_mirror.py FIRST_COPY_TIMEOUT",
+      python: "_watches/mirror.py FIRST_COPY_TIMEOUT",
       go: "firstCopyTimeout",
     },
     {
@@ -404,7 +404,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 5_000,
       why: "A mirror's stream has a heartbeat every 2 s, and one may be late.",
       typescript: "portable/mirror.ts MAX_LAG_MS",
-      python: "_freshness.py MAX_LAG",
+      python: "_watches/freshness.py MAX_LAG",
       go: "maxLag",
     },
     {
@@ -420,7 +420,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 100_000,
       why: "Clocks may drift by 1 %, so an older baseline may hide more than a second.",
       typescript: "stream-freshness.ts MAX_BASELINE_AGE_MS",
-      python: "_freshness.py _MAX_BASELINE_AGE",
+      python: "_watches/freshness.py _MAX_BASELINE_AGE",
       go: "maxBaselineAge",
     },
     {
@@ -428,7 +428,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 100,
       why: "Each start may cost the node a whole snapshot.",
       typescript: "portable/mirror.ts PAUSE_MS.first",
-      python: "_mirror.py _FIRST_PAUSE",
+      python: "_watches/mirror.py _FIRST_PAUSE",
       go: "initialMirrorBackoff",
     },
     {
@@ -436,7 +436,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 5_000,
       why: "A refusal lasts until an operator acts, so faster attempts gain nothing.",
       typescript: "portable/mirror.ts PAUSE_MS.longest",
-      python: "_mirror.py _LONGEST_PAUSE",
+      python: "_watches/mirror.py _LONGEST_PAUSE",
       go: "maxMirrorBackoff",
     },
   ],
@@ -446,7 +446,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 1_000,
       why: "The node refuses more.",
       typescript: "pending-changes.ts MAX_ADDS",
-      python: "_feed.py _MAX_ADDS",
+      python: "_watches/feed.py _MAX_ADDS",
       go: "maxFeedAdds",
     },
     {
@@ -454,7 +454,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 10_000,
       why: "The node refuses more.",
       typescript: "pending-changes.ts MAX_REMOVALS",
-      python: "_feed.py _MAX_REMOVALS",
+      python: "_watches/feed.py _MAX_REMOVALS",
       go: "maxFeedRemovals",
     },
     {
@@ -462,7 +462,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 256 * 1_024,
       why: "It stays below the body limits of proxies.",
       typescript: "pending-changes.ts MAX_CHANGE_BYTES",
-      python: "_feed.py _MAX_CHANGE_BYTES",
+      python: "_watches/feed.py _MAX_CHANGE_BYTES",
       go: "maxFeedChangeBytes",
     },
     {
@@ -470,7 +470,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 8_000,
       why: "Its own stream would have one by then, and a busy feed has none.",
       typescript: "client-feed.ts QUIET_ITEM_MS",
-      python: "_feed_item.py _HEARTBEAT_INTERVAL",
+      python: "_watches/feed_item.py _HEARTBEAT_INTERVAL",
       go: "heartbeatInterval",
     },
     {
@@ -478,7 +478,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 60_000,
       why: "An older node gets few useless requests, and its update is noticed soon.",
       typescript: "client-feeds.ts FEED_REFUSED_MS",
-      python: "_address_feeds.py _FALLBACK_TIME",
+      python: "_watches/address_feeds.py _FALLBACK_TIME",
       go: "refusalTime",
     },
     {
@@ -486,7 +486,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 3,
       why: "One failure may be a restart. Three suggest nodes behind a balancer that cannot reach each other.",
       typescript: "client-feeds.ts MAX_FAILED_CHANGES",
-      python: "_address_feeds.py _MAX_FAILED_CHANGES",
+      python: "_watches/address_feeds.py _MAX_FAILED_CHANGES",
       go: "maxFailedChanges",
     },
     {
@@ -494,7 +494,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 1_024 * 1_024,
       why: "A removed watch loses nothing, so one full response is enough.",
       typescript: "client-feeds.ts UNREAD_BYTES.watch",
-      python: "_stream_kinds.py _MAX_UNREAD_WATCH_BYTES",
+      python: "_watches/stream_kinds.py _MAX_UNREAD_WATCH_BYTES",
       go: "maxUnreadWatchBytes",
     },
     {
@@ -502,7 +502,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 4 * 1_024 * 1_024,
       why: "A removed subscription gets a gap, so it may fall as far behind as a node's ring.",
       typescript: "client-feeds.ts UNREAD_BYTES.subscription",
-      python: "_stream_kinds.py _MAX_UNREAD_TOPIC_BYTES",
+      python: "_watches/stream_kinds.py _MAX_UNREAD_TOPIC_BYTES",
       go: "maxUnreadTopicBytes",
     },
     {
@@ -510,7 +510,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 24 * 1_024 * 1_024,
       why: "After a collection of its garbage, the process has grown by at most 64 MiB.",
       typescript: "client-feeds.ts UNREAD_BYTES.client",
-      python: "_unread_responses.py _MAX_UNREAD_BYTES",
+      python: "_watches/unread_responses.py _MAX_UNREAD_BYTES",
       go: "maxUnreadBytes",
     },
     {
@@ -518,7 +518,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 256,
       why: "A small decoded object is much larger than its encoding.",
       typescript: "client-feed.ts RESPONSE_OVERHEAD_BYTES",
-      python: "_stream_kinds.py _RESPONSE_OVERHEAD",
+      python: "_watches/stream_kinds.py _RESPONSE_OVERHEAD",
       go: "unreadResponseOverhead, unreadEntryOverhead",
     },
     {
@@ -526,7 +526,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 64,
       why: "Empty messages also need memory.",
       typescript: "client-feed.ts MESSAGE_OVERHEAD_BYTES",
-      python: "_stream_kinds.py MESSAGE_OVERHEAD",
+      python: "_watches/stream_kinds.py MESSAGE_OVERHEAD",
       go: "unreadMessageOverhead",
     },
     {
@@ -534,7 +534,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 16,
       why: "Each item's queue has a reference to the response.",
       typescript: "unread-responses.ts READER_BYTES",
-      python: "_unread_responses.py _ITEM_OVERHEAD",
+      python: "_watches/unread_responses.py _ITEM_OVERHEAD",
       go: "unreadItemOverhead",
     },
   ],
@@ -552,7 +552,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 1_000,
       why: "The node refuses more.",
       typescript: "limits.ts MAX_PUBLISH_MESSAGES",
-      python: "_publisher.py _MAX_REQUEST_MESSAGES",
+      python: "_transport/publisher.py _MAX_REQUEST_MESSAGES",
       go: "maxPublishMessages",
     },
     {
@@ -560,7 +560,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 1_024 * 1_024,
       why: "The node refuses more, as nginx does by default.",
       typescript: "limits.ts MAX_PUBLISH_BYTES",
-      python: "_publisher.py _MAX_REQUEST_BYTES",
+      python: "_transport/publisher.py _MAX_REQUEST_BYTES",
       go: "maxPublishBytes",
     },
     {
@@ -568,7 +568,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 16 * 1_024 * 1_024,
       why: "A program that is 16 full requests ahead of its node should learn that.",
       typescript: "topic-publisher.ts MAX_QUEUED_BYTES",
-      python: "_publisher.py _MAX_QUEUED_BYTES",
+      python: "_transport/publisher.py _MAX_QUEUED_BYTES",
       go: "maxPublishQueueBytes",
     },
     {
@@ -576,7 +576,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       count: 64,
       why: "Empty messages also need memory.",
       typescript: "topic-publisher.ts QUEUED_OVERHEAD_BYTES",
-      python: "_stream_kinds.py MESSAGE_OVERHEAD",
+      python: "_watches/stream_kinds.py MESSAGE_OVERHEAD",
       go: "publishedMessageOverhead",
     },
   ],
@@ -686,7 +686,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 5_000,
       why: "Docker kills a container after 10 s, and the releases must come before that.",
       typescript: "end-work.ts WORK_STOP_MS, attached-member.ts CLOSE_WORK_MS",
-      python: "_callbacks.py WORK_CLOSE_TIMEOUT",
+      python: "_runtime/callbacks.py WORK_CLOSE_TIMEOUT",
       go: "closeWorkTimeout",
     },
     {
@@ -702,7 +702,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 2_000,
       why: "A write at a healthy node gets its outcome, and a silent node delays the end little.",
       typescript: "remote-cluster.ts DRAIN_MS",
-      python: "_calls.py _DRAIN_TIMEOUT",
+      python: "_transport/calls.py _DRAIN_TIMEOUT",
       go: "closeDrainTimeout",
     },
   ],

@@ -15,8 +15,8 @@ def long_ephemeral_lease(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def long_stream_silence(monkeypatch: pytest.MonkeyPatch) -> None:
     """No stall of the machine breaks a stream, which would cause a gap and further requests."""
-    monkeypatch.setattr("hedgerow._feed.STREAM_IDLE_TIMEOUT", LONG)
-    monkeypatch.setattr("hedgerow._connection.Connection.stream.__defaults__", (LONG,))
+    monkeypatch.setattr("hedgerow._watches.feed.STREAM_IDLE_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._transport.connection.Connection.stream.__defaults__", (LONG,))
 
 
 @pytest.fixture(scope="session")

@@ -77,8 +77,8 @@ def test_concurrent_calls_go_singly_after_one_refused_batch_of_each_kind(tmp_pat
     with (
         Node(tmp_path, "--client-token-file", str(tokens), *PERMIT_LEASE_FLAGS, binary=binary) as node,
         recording_proxy(node) as proxy,
-        patch("hedgerow._call_queue.LATE_AFTER", LONG),
-        patch("hedgerow._call_queue._MAX_IN_FLIGHT", 1),
+        patch("hedgerow._transport.call_queue.LATE_AFTER", LONG),
+        patch("hedgerow._transport.call_queue._MAX_IN_FLIGHT", 1),
     ):
         asyncio.run(main(proxy.url))
         assert [batch.method for batch in proxy.batches] == ["BatchWrites", "BatchClaims", "BatchReads"]

@@ -18,7 +18,7 @@ from nodes import LONG, Node, connect, free_port, raises, until
 import hedgerow
 from hedgerow._attach.shards import shard_of, xxh64
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._service import Service
+from hedgerow._transport.service import Service
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from streaming_proxy import StreamingProxy, streaming_proxy
 
 import hedgerow
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._service import Service
+from hedgerow._transport.service import Service
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ from protobuf.wkt import Duration
 
 from hedgerow._attach.grant import LEADERSHIP, Grant
 from hedgerow._attach.grants import Grants
-from hedgerow._block_meter import BlockMeter
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
+from hedgerow._transport.block_meter import BlockMeter
 
 
 class Process:

@@ -36,7 +36,7 @@ def test_a_thread_of_to_thread_keeps_the_lock_of_its_canceled_task(
     node: Node, other: hedgerow.Cluster, monkeypatch: pytest.MonkeyPatch, end: str
 ) -> None:
     name, began, events = f"to-thread-{end}", threading.Event(), list[str]()
-    for module in "_claims", "_callbacks":
+    for module in "_claims.claims", "_runtime.callbacks":
         monkeypatch.setattr(f"hedgerow.{module}.WORK_CLOSE_TIMEOUT", LONG)
 
     def work(held: hedgerow.Held[asyncio.Event]) -> None:
@@ -100,7 +100,7 @@ def test_a_thread_that_outlasts_close_leaves_its_lock_to_expire(
     node: Node, other: hedgerow.Cluster, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     began, closed = threading.Event(), threading.Event()
-    monkeypatch.setattr("hedgerow._claims.WORK_CLOSE_TIMEOUT", 0.1)
+    monkeypatch.setattr("hedgerow._claims.claims.WORK_CLOSE_TIMEOUT", 0.1)
 
     def work() -> None:
         began.set()

@@ -15,8 +15,9 @@ import hedgerow
 # A stall of the machine must end no program that has not lowered these times.
 PRELUDE = """
 import asyncio, signal, sys, threading, time, hedgerow, hedgerow._cluster
-from hedgerow import _claims, _close_on_signal as times
-times._EXIT_TIMEOUT, times._OWN_EXIT_TIMEOUT, _claims.WORK_CLOSE_TIMEOUT = 1200, 600, 600
+from hedgerow import _close_on_signal as times
+from hedgerow._claims import claims
+times._EXIT_TIMEOUT, times._OWN_EXIT_TIMEOUT, claims.WORK_CLOSE_TIMEOUT = 1200, 600, 600
 hedgerow._ephemeral_lock.DEFAULT_LEASE = 600
 url, name = sys.argv[1:]
 options = {"timeout": 600, "close_on_signal": True}
@@ -118,7 +119,7 @@ def test_a_program_that_waits_for_something_else_gets_system_exit(
 def test_blocks_that_outlast_the_close_end_without_a_stack_trace(node: Node, name: str) -> None:
     source = """
 import atexit, contextlib
-times._OWN_EXIT_TIMEOUT = _claims.WORK_CLOSE_TIMEOUT = 0
+times._OWN_EXIT_TIMEOUT = claims.WORK_CLOSE_TIMEOUT = 0
 atexit.register(print, "atexit")
 with hedgerow.connect(url, **options) as cluster, contextlib.ExitStack() as blocks:
     for number in range(4):  # a loop that ends closes their generators in any order

@@ -15,7 +15,7 @@ from nodes import LONG, ROOT
 import hedgerow
 from hedgerow import ConflictError, HedgerowError
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._wire_errors import batched_error
+from hedgerow._transport.wire_errors import batched_error
 
 CODES = re.findall(r"(?m)^\| `(\w+)` +\|", (ROOT / "docs/reference/errors.md").read_text())
 

@@ -75,4 +75,4 @@ def test_a_jump_of_fake_time_ends_no_wait(node: Node) -> None:
 def test_only_one_module_uses_the_timers_of_the_event_loop() -> None:
     timer = re.compile(r"call_later|call_at|asyncio\.(sleep\((?!0\))|timeout|wait_for|wait\(.*timeout)")
     sources = Path(hedgerow.__file__).parent.rglob("*.py")
-    assert [path.name for path in sources if timer.search(path.read_text())] == ["_timers.py"]
+    assert [path.name for path in sources if timer.search(path.read_text())] == ["timers.py"]

@@ -17,7 +17,7 @@ import pytest
 from nodes import LEASE, LONG, PERMIT_LEASE_FLAGS, Node, connect, raises, until
 
 import hedgerow
-from hedgerow._calls import Calls
+from hedgerow._transport.calls import Calls
 
 
 @contextlib.contextmanager

@@ -14,7 +14,7 @@ from streaming_proxy import StreamingProxy, streaming_proxy
 
 import hedgerow
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._service import Service
+from hedgerow._transport.service import Service
 
 pytestmark = pytest.mark.usefixtures("long_stream_silence")
 
@@ -59,7 +59,7 @@ def test_many_watches_start_in_batches_and_share_one_feed(
             assert [entry.value for entry in await asyncio.gather(*reads)] == keys
         assert asyncio.all_tasks() == {asyncio.current_task()}
 
-    monkeypatch.setattr("hedgerow._call_queue.LATE_AFTER", LONG)
+    monkeypatch.setattr("hedgerow._transport.call_queue.LATE_AFTER", LONG)
     keys, in_progress = [f"many/{number}" for number in range(1100)], list[int]()
     asyncio.run(main())
     assert max(in_progress) <= 256

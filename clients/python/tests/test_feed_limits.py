@@ -7,9 +7,9 @@ import pytest
 from nodes import Node, connect_async
 
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._pacer import Pacer
-from hedgerow._stream_attempt import Pause
-from hedgerow._stream_kinds import KEY
+from hedgerow._watches.pacer import Pacer
+from hedgerow._watches.stream_attempt import Pause
+from hedgerow._watches.stream_kinds import KEY
 
 pytestmark = pytest.mark.usefixtures("long_stream_silence")
 
@@ -39,7 +39,9 @@ def test_a_message_for_many_subscribers_is_one_object_and_wakes_them_in_several_
         assert max(len(list(same)) for _, same in itertools.groupby(sorted(turn for turn, _ in results))) <= 128
 
     turns: list[None] = []
-    monkeypatch.setattr("hedgerow._async_watch._TIME_SLICE", 1e6)  # each consumer waits when the message arrives
+    monkeypatch.setattr(
+        "hedgerow._watches.async_watch._TIME_SLICE", 1e6
+    )  # each consumer waits when the message arrives
     asyncio.run(main())
 
 
@@ -56,7 +58,7 @@ def test_a_consumer_with_unread_messages_gives_other_tasks_their_turns(
             counting.cancel()
 
     clock = itertools.count(step=0.001)
-    monkeypatch.setattr("hedgerow._async_watch.now", lambda: next(clock))  # the work for each message
+    monkeypatch.setattr("hedgerow._watches.async_watch.now", lambda: next(clock))  # the work for each message
     turns: list[None] = []
     asyncio.run(main())
     assert len(turns) >= 10
@@ -76,7 +78,7 @@ def test_a_back_off_grows_with_the_number_of_its_watches(
         assert pause.is_over
 
     clock = [0.0]
-    monkeypatch.setattr("hedgerow._stream_attempt.now", lambda: clock[0])
+    monkeypatch.setattr("hedgerow._watches.stream_attempt.now", lambda: clock[0])
     asyncio.run(main())
 
 

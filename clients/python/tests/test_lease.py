@@ -5,9 +5,8 @@ import asyncio
 import pytest
 from protobuf.wkt import Duration
 
-from hedgerow import _claim
-from hedgerow._block_meter import BlockMeter
-from hedgerow._claim import Claim, Grant
+from hedgerow._claims.claim import Claim, Grant
+from hedgerow._transport.block_meter import BlockMeter
 
 LEASE = Duration(seconds=8)
 
@@ -23,7 +22,7 @@ def test_a_late_response_does_not_extend_the_lease(
     monkeypatch: pytest.MonkeyPatch, granted_at: float, renewed_at: float | None, lost_at: float
 ) -> None:
     times = [granted_at]
-    monkeypatch.setattr(_claim, "now", lambda: times[-1])
+    monkeypatch.setattr("hedgerow._claims.claim.now", lambda: times[-1])
 
     async def renew(_: float) -> Duration:
         assert renewed_at is not None
@@ -44,7 +43,7 @@ def test_a_late_response_does_not_extend_the_lease(
 
 def test_a_renewal_that_returns_after_the_deadline_does_not_revive_the_claim(monkeypatch: pytest.MonkeyPatch) -> None:
     times = [0.0]
-    monkeypatch.setattr(_claim, "now", lambda: times[-1])
+    monkeypatch.setattr("hedgerow._claims.claim.now", lambda: times[-1])
 
     async def main() -> None:
         renewed = asyncio.Event()
@@ -66,7 +65,7 @@ def test_a_renewal_that_returns_after_the_deadline_does_not_revive_the_claim(mon
 
 def test_a_lease_that_ends_during_a_suspend_wakes_blocked_work(monkeypatch: pytest.MonkeyPatch) -> None:
     times = [0.0]
-    monkeypatch.setattr(_claim, "now", lambda: times[-1])
+    monkeypatch.setattr("hedgerow._claims.claim.now", lambda: times[-1])
 
     async def renew(_: float) -> None:
         pytest.fail("no renewal is due")

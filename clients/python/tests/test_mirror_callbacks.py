@@ -9,7 +9,7 @@ from attached import eventually
 from nodes import LONG, Node, connect, connect_async, until
 
 from hedgerow import Cluster, HandlerFailedError, HedgerowError, MirrorChange, StoppedError
-from hedgerow._mirror import _differences
+from hedgerow._watches.mirror import _differences
 
 
 @pytest.fixture(autouse=True)

@@ -4,9 +4,9 @@ import pytest
 from nodes import LONG, Node, connect, raises
 from recording_proxy import recording_proxy
 
-from hedgerow._clock import now
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 from hedgerow._older import HoldSupport
+from hedgerow._runtime.clock import now
 
 
 def test_permits_at_a_current_cluster_share_one_call(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -104,8 +104,8 @@ def node_error(code: str) -> bytes:
 
 @pytest.fixture(autouse=True)
 def no_late_requests(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hedgerow._call_queue.LATE_AFTER", LONG)
-    monkeypatch.setattr("hedgerow._calls._MAX_BLOCKING_ATTEMPT", LONG)
+    monkeypatch.setattr("hedgerow._transport.call_queue.LATE_AFTER", LONG)
+    monkeypatch.setattr("hedgerow._transport.calls._MAX_BLOCKING_ATTEMPT", LONG)
 
 
 @pytest.fixture
@@ -281,8 +281,8 @@ def test_ctrl_c_ends_a_queued_put_which_is_never_sent(node: Node, name: str) -> 
     source = """
 import sys, threading, hedgerow._cluster
 url, name = sys.argv[1:]
-hedgerow._call_queue.LATE_AFTER = 600
-hedgerow._calls._MAX_BLOCKING_ATTEMPT = 600
+hedgerow._transport.call_queue.LATE_AFTER = 600
+hedgerow._transport.calls._MAX_BLOCKING_ATTEMPT = 600
 cluster = hedgerow.connect(url, timeout=600)
 cluster.put("first", "v")
 blockers = [threading.Thread(target=cluster.put, args=("blocker", "v")) for _ in range(2)]

@@ -5,10 +5,10 @@ import asyncio
 import pytest
 
 from hedgerow._attach.socket_shortcut import SocketShortcut
-from hedgerow._connection import Connection
-from hedgerow._envelopes import envelope_of
 from hedgerow._errors import HedgerowError
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
+from hedgerow._transport.connection import Connection
+from hedgerow._transport.envelopes import envelope_of
 
 HEAD = b"HTTP/1.1 200 OK\r\nContent-Type: application/connect+proto\r\n"
 CHUNKED = HEAD + b"Transfer-Encoding: chunked\r\n\r\n"

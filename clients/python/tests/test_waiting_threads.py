@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 
 from hedgerow._attach.grant import Grant, Lease
-from hedgerow._block_meter import BlockMeter
 from hedgerow._errors import HedgerowError
-from hedgerow._signal import Signal, any_signal
-from hedgerow._waiting_threads import POLL_INTERVAL
+from hedgerow._runtime.signal import Signal, any_signal
+from hedgerow._runtime.waiting_threads import POLL_INTERVAL
+from hedgerow._transport.block_meter import BlockMeter
 
 LONG = 40
 

@@ -65,24 +65,24 @@ from ._types import (
 
 if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
-    from ._async_subscription import AsyncSubscription
-    from ._async_watch import AsyncWatch
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
     from ._attach.types import KeyMessage, KeySet, LeaderMessage, Message, Owned, OwnedChange, Term
-    from ._callbacks import to_thread
     from ._cluster import Cluster, Watch, connect
-    from ._mirror import Mirror
+    from ._runtime.callbacks import to_thread
     from ._states.key_state import KeyState
     from ._states.step import Step
     from ._tasks import Background
+    from ._watches.async_subscription import AsyncSubscription
+    from ._watches.async_watch import AsyncWatch
+    from ._watches.mirror import Mirror
 else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
-        "AsyncSubscription": "._async_subscription",
-        "AsyncWatch": "._async_watch",
+        "AsyncSubscription": "._watches.async_subscription",
+        "AsyncWatch": "._watches.async_watch",
         "AttachedCluster": "._attach.cluster",
         "Background": "._tasks",
         "Cluster": "._cluster",
@@ -91,7 +91,7 @@ else:
         "KeyState": "._states.key_state",
         "LeaderMessage": "._attach.types",
         "Message": "._attach.types",
-        "Mirror": "._mirror",
+        "Mirror": "._watches.mirror",
         "Owned": "._attach.types",
         "OwnedChange": "._attach.types",
         "Step": "._states.step",
@@ -101,7 +101,7 @@ else:
         "attach_async": "._attach.async_cluster",
         "connect": "._cluster",
         "connect_async": "._async_cluster",
-        "to_thread": "._callbacks",
+        "to_thread": "._runtime.callbacks",
     }
 
     def __getattr__(name: str) -> object:

@@ -17,32 +17,27 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
-from ._async_subscription import AsyncSubscription
-from ._async_watch import AsyncWatch
-from ._broadcast import collect_replies
-from ._callbacks import with_blocking_warning
-from ._calls import Calls
-from ._claims import DEFAULT_LEASE, Claims
+from ._claims.claims import DEFAULT_LEASE, Claims
+from ._claims.grant_requests import lease_ms_of
+from ._claims.while_locked import WhileLocked
 from ._close_on_signal import ClosingClient, add_async_client, remove_client, show_interruptions
-from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
 from ._errors import FencedError, HedgerowError
 from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._grant_requests import lease_ms_of
-from ._mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
-from ._mirror_callbacks import MirrorCallbacks
-from ._pages import async_pages, extend_history, history_request
-from ._per_loop import PerLoop
-from ._publisher import Publisher
 from ._retried_task import FailureCounts
+from ._runtime.callbacks import with_blocking_warning
+from ._runtime.per_loop import PerLoop
+from ._runtime.single_use import async_single_use
 from ._schedules import Schedules, build_run_request
-from ._service import Request, Response, Service
-from ._single_use import async_single_use
-from ._streams import Streams
-from ._subscription import Subscription
 from ._tasks import Background, BackgroundGroup
 from ._topics import topic_size_of
+from ._transport.broadcast import collect_replies
+from ._transport.calls import Calls
+from ._transport.connection import Connection, File, Method, Token
+from ._transport.pages import async_pages, extend_history, history_request
+from ._transport.publisher import Publisher
+from ._transport.service import Request, Response, Service
 from ._types import (
     Batch,
     Entry,
@@ -60,8 +55,13 @@ from ._types import (
     Written,
 )
 from ._updates import Update, Updates
-from ._watches import KeyWatch, PrefixWatch
-from ._while_locked import WhileLocked
+from ._watches.async_subscription import AsyncSubscription
+from ._watches.async_watch import AsyncWatch
+from ._watches.mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
+from ._watches.mirror_callbacks import MirrorCallbacks
+from ._watches.streams import Streams
+from ._watches.subscription import Subscription
+from ._watches.watches import KeyWatch, PrefixWatch
 from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
 _TASK_STOP_TIMEOUT = 1

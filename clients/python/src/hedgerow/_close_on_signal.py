@@ -18,11 +18,11 @@ from functools import cache
 from types import FrameType, TracebackType
 from typing import Literal, NoReturn
 
-from ._clock import now
 from ._errors import CLIENT_CLOSED, ClaimLostError, StoppedError
-from ._fork import is_forked
 from ._log import logger
-from ._threads import hide_in_greenlets, start_native_thread, work_starter
+from ._runtime.clock import now
+from ._runtime.fork import is_forked
+from ._runtime.threads import hide_in_greenlets, start_native_thread, work_starter
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
 

@@ -12,23 +12,20 @@ from zoneinfo import ZoneInfo
 
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
-from ._async_watch import AsyncWatch
-from ._claims import DEFAULT_LEASE
+from ._claims.claims import DEFAULT_LEASE
 from ._close_on_signal import ClosingClient, add_blocking_client, remove_client
-from ._connection import File, Method, Token
 from ._errors import FencedError, HedgerowError
-from ._fork import is_forked
 from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._loop_thread import LoopThread, call_in_thread, check_blocking
-from ._mirror import Mirror
-from ._pages import extend_history, history_request, pages
-from ._resumed_stream import Item
-from ._service import Request, Response, Service
-from ._signal import Signal
-from ._single_use import single_use
+from ._runtime.fork import is_forked
+from ._runtime.loop_thread import LoopThread, call_in_thread, check_blocking
+from ._runtime.signal import Signal
+from ._runtime.single_use import single_use
+from ._runtime.threads import Latch, keep_hub_running, work_starter
 from ._tasks import Background
-from ._threads import Latch, keep_hub_running, work_starter
+from ._transport.connection import File, Method, Token
+from ._transport.pages import extend_history, history_request, pages
+from ._transport.service import Request, Response, Service
 from ._types import (
     Batch,
     Entry,
@@ -47,6 +44,9 @@ from ._types import (
     Written,
 )
 from ._updates import Update
+from ._watches.async_watch import AsyncWatch
+from ._watches.mirror import Mirror
+from ._watches.resumed_stream import Item
 from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
 
 _Argument = TypeVar("_Argument")

@@ -5,15 +5,15 @@ import uuid
 from collections.abc import Callable
 from functools import partial
 
-from ._callbacks import with_blocking_warning
-from ._claim import Claim
-from ._claims import DEFAULT_LEASE, Claims
+from ._claims.claim import Claim
+from ._claims.claims import DEFAULT_LEASE, Claims
 from ._errors import HedgerowError
 from ._log import logger
 from ._retried_task import RetriedTask
-from ._signal import Signal, any_signal
+from ._runtime.callbacks import with_blocking_warning
+from ._runtime.signal import Signal, any_signal
+from ._runtime.timers import time_limit
 from ._tasks import BackgroundGroup
-from ._timers import time_limit
 from ._types import Held
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.2, 5

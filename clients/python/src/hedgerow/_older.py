@@ -4,9 +4,9 @@ import math
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
-from ._clock import now
 from ._errors import HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._runtime.clock import now
 
 UNTIMED_FRESHNESS = 11
 """Seconds for which a watch's response without `elapsed` is fresh. Its node sends a heartbeat after 8 idle seconds."""

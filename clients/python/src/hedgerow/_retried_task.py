@@ -5,10 +5,10 @@ from collections.abc import Callable
 from functools import partial
 from typing import Literal
 
-from ._callbacks import Callback, is_interruption, log_failure
-from ._clock import backoff, now
 from ._errors import HedgerowError
-from ._signal import Signal
+from ._runtime.callbacks import Callback, is_interruption, log_failure
+from ._runtime.clock import backoff, now
+from ._runtime.signal import Signal
 from ._tasks import pause
 
 TaskKind = Literal["leader", "owner", "lock"]

@@ -10,20 +10,20 @@ from functools import partial
 
 from protobuf.wkt import Duration
 
-from ._callbacks import Callback, is_interruption, log_failure
-from ._calls import Calls
-from ._cancel_wait import cancel_wait
-from ._claim import Claim, Grant
-from ._clock import backoff, now
+from ._claims.cancel_wait import cancel_wait
+from ._claims.claim import Claim, Grant
 from ._errors import HedgerowError, message_of
 from ._from_wire import time_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._log import WARNING_INTERVAL, logger
-from ._retry_rules import is_transient
-from ._service import Service
-from ._signal import Signal, any_signal, interrupted_by
+from ._runtime.callbacks import Callback, is_interruption, log_failure
+from ._runtime.clock import backoff, now
+from ._runtime.signal import Signal, any_signal, interrupted_by
+from ._runtime.timers import Timer, wait_all
 from ._tasks import pause
-from ._timers import Timer, wait_all
+from ._transport.calls import Calls
+from ._transport.retry_rules import is_transient
+from ._transport.service import Service
 from ._types import Run
 
 _REQUEST_TIMEOUT = 25

@@ -7,12 +7,12 @@ from zoneinfo import ZoneInfo
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_callable, check_count, check_text, check_type, seconds_of
-from ._callbacks import with_blocking_warning
-from ._calls import Calls
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._log import logger
+from ._runtime.callbacks import with_blocking_warning
 from ._schedule import Schedule
 from ._tasks import Background, BackgroundGroup
+from ._transport.calls import Calls
 from ._types import Run
 from ._worker_name import worker_name
 from ._zone import process_zone

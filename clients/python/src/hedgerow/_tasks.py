@@ -6,8 +6,8 @@ from contextlib import suppress
 from typing import Any
 
 from ._errors import HedgerowError, closed_error
-from ._signal import Signal
-from ._timers import time_limit, wait_all
+from ._runtime.signal import Signal
+from ._runtime.timers import time_limit, wait_all
 
 
 class Background:

@@ -1,7 +1,7 @@
 """The nodes' limits for topics. The client checks them first, since a node refuses a shared request as a whole."""
 
 from ._errors import HedgerowError
-from ._wire_errors import encoding_error
+from ._transport.wire_errors import encoding_error
 
 _MAX_TOPIC_BYTES = 1024
 _MAX_MESSAGE_BYTES = 256 * 1024

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from ._clock import now
+from ._runtime.clock import now
 
 _REST_RATIO_ALONE, _REST_RATIO_CONTENDED = 0.1, 3
 """Seconds of rest for each second that a successful read and write took."""

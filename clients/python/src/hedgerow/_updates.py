@@ -9,11 +9,11 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
 from ._arguments import Seconds, check_type, seconds_of
-from ._calls import Calls
-from ._clock import backoff, now
 from ._errors import HedgerowError
-from ._signal import interrupted_by
-from ._timers import sleep, time_limit
+from ._runtime.clock import backoff, now
+from ._runtime.signal import interrupted_by
+from ._runtime.timers import sleep, time_limit
+from ._transport.calls import Calls
 from ._types import Entry, Fence, Updated
 from ._update_pacer import UpdatePacer
 

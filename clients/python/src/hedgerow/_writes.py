@@ -10,11 +10,11 @@ from typing import Any, Generic, TypeVar
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_text, check_type, seconds_of, texts_of
-from ._connection import Method
-from ._fork import check_process
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._retry_rules import Idempotency
-from ._service import Service
+from ._runtime.fork import check_process
+from ._transport.connection import Method
+from ._transport.retry_rules import Idempotency
+from ._transport.service import Service
 from ._types import Fence, Value
 
 _Response_co = TypeVar("_Response_co", covariant=True)

@@ -7,17 +7,17 @@ from typing import Any, Self
 
 from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
 from .._async_cluster import AsyncCluster
-from .._callbacks import is_async, with_blocking_warning
-from .._calls import Calls
-from .._connection import Connection, File, Token
-from .._fork import check_process, is_forked
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import HandlerReply
-from .._service import Service
-from .._signal import Signal
+from .._runtime.callbacks import is_async, with_blocking_warning
+from .._runtime.fork import check_process, is_forked
+from .._runtime.signal import Signal
 from .._states.key_state import KeyState
 from .._tasks import Background
+from .._transport.calls import Calls
+from .._transport.connection import Connection, File, Token
+from .._transport.service import Service
 from .._types import Fence, Member
 from .fences import refusing_none_fence
 from .grant import Grant

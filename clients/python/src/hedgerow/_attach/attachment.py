@@ -5,15 +5,15 @@ from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import aclosing, suppress
 from typing import Any, Protocol
 
-from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
-from .._clock import backoff, now
-from .._connection import Connection
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._retry_rules import is_outcome_unknown
-from .._service import Service
-from .._signal import Signal
-from .._timers import sleep, time_limit
+from .._runtime.clock import backoff, now
+from .._runtime.signal import Signal
+from .._runtime.timers import sleep, time_limit
+from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
+from .._transport.connection import Connection
+from .._transport.retry_rules import is_outcome_unknown
+from .._transport.service import Service
 from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender

@@ -12,17 +12,17 @@ from typing import Any
 
 from .._arguments import Seconds, check_callable, check_count, check_type
 from .._cluster import Cluster, _for_threads
-from .._connection import Connection, File, Token
-from .._fork import is_forked
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import HandlerReply
-from .._loop_thread import call_in_thread
-from .._service import Service
+from .._runtime.fork import is_forked
+from .._runtime.loop_thread import call_in_thread
+from .._runtime.threads import has_greenlets
+from .._runtime.timers import Timer
 from .._states.key_state import KeyState
 from .._tasks import Background
-from .._threads import has_greenlets
-from .._timers import Timer
+from .._transport.connection import Connection, File, Token
+from .._transport.service import Service
 from .._types import Member
 from .async_cluster import AsyncAttachedCluster, attach_wait_of, connection_to, given, lookup_request
 from .fences import refusing_none_fence

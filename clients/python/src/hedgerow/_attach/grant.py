@@ -3,13 +3,13 @@
 import asyncio
 from collections.abc import Callable
 
-from .._block_meter import BlockMeter
-from .._clock import now
 from .._errors import HedgerowError
-from .._fork import is_forked
-from .._signal import Signal
-from .._threads import native_lock
-from .._timers import Timer
+from .._runtime.clock import now
+from .._runtime.fork import is_forked
+from .._runtime.signal import Signal
+from .._runtime.threads import native_lock
+from .._runtime.timers import Timer
+from .._transport.block_meter import BlockMeter
 
 LEADERSHIP = -1
 """The slot of the leadership. The slot of a shard is its number."""

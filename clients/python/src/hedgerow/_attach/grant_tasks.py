@@ -7,7 +7,7 @@ from functools import partial
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._retried_task import FailureCounts, RetriedTask
-from .._signal import Signal, any_signal, interrupted_by
+from .._runtime.signal import Signal, any_signal, interrupted_by
 from .._tasks import Background, BackgroundGroup
 from .grant import Grant
 

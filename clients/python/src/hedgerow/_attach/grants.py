@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Sequence
 
 from protobuf.wkt import Duration
 
-from .._block_meter import BlockMeter
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
-from .._timers import Timer
+from .._runtime.timers import Timer
+from .._transport.block_meter import BlockMeter
 from .grant import LEADERSHIP, NOT_RENEWED, Grant, Lease
 
 _MAX_TICK_INTERVAL = 1

@@ -8,16 +8,16 @@ from typing import Any
 
 from opentelemetry import context, propagate
 
-from .._callbacks import is_interruption, log_failure
-from .._clock import now
 from .._errors import HedgerowError, message_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._log import logger
 from .._rejected import rejection_of
-from .._signal import Signal
+from .._runtime.callbacks import is_interruption, log_failure
+from .._runtime.clock import now
+from .._runtime.signal import Signal
+from .._runtime.timers import Timer
 from .._states.step_runner import StepResult
-from .._timers import Timer
 from .attachment import Attachment
 from .grant import Grant
 from .result_sender import Outcome, StepReply

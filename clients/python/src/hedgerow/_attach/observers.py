@@ -6,8 +6,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Generic, TypeVar
 
-from .._callbacks import Callback, log_failure
-from .._signal import Signal
+from .._runtime.callbacks import Callback, log_failure
+from .._runtime.signal import Signal
 from .._tasks import Background, BackgroundGroup
 
 Value = TypeVar("Value")

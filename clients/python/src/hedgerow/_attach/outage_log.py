@@ -1,9 +1,9 @@
 """Logs why an attached process cannot use its node."""
 
-from .._block_meter import is_caused_by_block
 from .._errors import HedgerowError
 from .._log import logger
-from .._retry_rules import is_transient
+from .._transport.block_meter import is_caused_by_block
+from .._transport.retry_rules import is_transient
 
 
 class OutageLog:

@@ -3,8 +3,8 @@
 import asyncio
 from collections.abc import Callable, Sequence
 
+from .._runtime.timers import wait_all
 from .._tasks import Background, BackgroundGroup
-from .._timers import wait_all
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT, Grant
 from .observers import Observers
 from .types import KeySet, OwnedChange

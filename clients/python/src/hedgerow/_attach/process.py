@@ -4,20 +4,20 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from typing import Literal
 
-from .._callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
-from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
-from .._clock import backoff, now
-from .._connection import Connection
 from .._errors import CLIENT_CLOSED, HedgerowError, closed_error
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
 from .._retried_task import FailureCounts
-from .._retry_rules import is_transient
-from .._service import Service
-from .._signal import Signal
+from .._runtime.callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
+from .._runtime.clock import backoff, now
+from .._runtime.signal import Signal
+from .._runtime.timers import sleep
 from .._tasks import Background, BackgroundGroup
-from .._timers import sleep
+from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
+from .._transport.connection import Connection
+from .._transport.retry_rules import is_transient
+from .._transport.service import Service
 from .._types import Member
 from .._worker_name import worker_name
 from .attachment import ENDING_CODES, Attachment, wait_for_event

@@ -8,11 +8,11 @@ from typing import Literal, NamedTuple
 
 from protobuf import Oneof
 
-from .._calls import FIRST_PAUSE, LONGEST_PAUSE
-from .._clock import backoff
 from .._errors import HedgerowError, Rejection
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._timers import sleep
+from .._runtime.clock import backoff
+from .._runtime.timers import sleep
+from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE
 
 
 class StepReply(NamedTuple):

@@ -9,12 +9,12 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Protocol
 
-from .._clock import now
 from .._log import WARNING_INTERVAL, logger
-from .._program_exit import ends_program
-from .._signal import Signal
-from .._threads import has_greenlets, work_starter
-from .._timers import Timer
+from .._runtime.clock import now
+from .._runtime.program_exit import ends_program
+from .._runtime.signal import Signal
+from .._runtime.threads import has_greenlets, work_starter
+from .._runtime.timers import Timer
 from .thread_pool import ThreadPool
 
 OnEnd = Callable[[object, BaseException | None], None]

@@ -6,13 +6,13 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from urllib.parse import urlsplit
 
-from .._connection import Connection, is_loopback
-from .._envelopes import END_OF_STREAM, envelope_of, take_envelope
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._service import STREAM_TYPE
-from .._threads import has_greenlets
-from .._timers import time_limit
-from .._wire_errors import connection_error, end_of_stream_error, interrupted_error
+from .._runtime.threads import has_greenlets
+from .._runtime.timers import time_limit
+from .._transport.connection import Connection, is_loopback
+from .._transport.envelopes import END_OF_STREAM, envelope_of, take_envelope
+from .._transport.service import STREAM_TYPE
+from .._transport.wire_errors import connection_error, end_of_stream_error, interrupted_error
 
 _Socket = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Read = Callable[[], Awaitable[bytes]]

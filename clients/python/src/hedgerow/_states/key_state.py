@@ -8,8 +8,8 @@ from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeVar, overload
 
 from .._arguments import Seconds, check_callable, check_optional_callable, seconds_of
-from .._callbacks import is_async
 from .._handler_reply import HandlerReply
+from .._runtime.callbacks import is_async
 from .._types import Event
 from .state_json import StateJson
 from .step import Step

@@ -1,0 +1,164 @@
+"""Tracks and renews the lease of one lock, permit or attempt."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+
+from protobuf.wkt import Duration
+
+from .._errors import HedgerowError
+from .._log import logger
+from .._runtime.clock import now
+from .._runtime.signal import Signal, interrupted_by
+from .._runtime.threads import native_lock
+from .._runtime.timers import Timer
+from .._transport.block_meter import BlockMeter, is_caused_by_block
+
+_NOT_RENEWED = "not renewed in time"
+_RELEASE_TIMEOUT = 5
+"""Seconds. After half a default lease, a release would save the waiters little."""
+_LOST_RELEASE_TIMEOUT = 0.5
+"""Seconds for the release of a lost claim. It has probably ended, and the node may be gone."""
+_RENEWAL_SHARE = 1 / 8
+"""Share of the lease after which it is renewed. The claim then outlasts an outage of most of its lease."""
+_RETRY_SHARE = 1 / 32
+"""Share of the lease between two renewals while none succeeds. So even a short return of the node saves the claim."""
+_RENEWAL_TIMEOUT_SHARE = 1 / 4
+"""Share of the lease for one renewal. A silent node then leaves time for the next addresses."""
+_MIN_RENEWAL_INTERVAL = 0.01
+"""Minimum seconds between two renewals. Also the minimum timeout of a renewal."""
+_MAX_TICK_INTERVAL = 1
+"""Maximum seconds between two checks of the deadline. Timers do not count a suspend of the machine."""
+
+
+@dataclass(frozen=True)
+class Grant:
+    """A node's grant, with the calls that renew and release it. Both calls take a timeout."""
+
+    id: str
+    """Fencing token of a lock, or owner of a permit."""
+    lease: Duration | None
+    renew: Callable[[float], Awaitable[Duration | None]]
+    release: Callable[[float], Awaitable[object]]
+
+
+class Claim:
+    """A grant that is renewed until it is released or lost. Each lease counts from when its request was sent."""
+
+    def __init__(self, what: str, grant: Grant, sent_at: float, blocks: BlockMeter) -> None:
+        self.id = grant.id
+        self.lost = Signal(self._expiry, [self._expiry])
+        self.has_work = True
+        """Whether the program's work may be running under the claim. False after a loss or release."""
+        self._is_lost = False
+        self._what = what
+        self._grant = grant
+        self._blocks = blocks
+        self._lease = grant.lease.to_seconds() if grant.lease else 0.0
+        self._expiry_reason = _NOT_RENEWED
+        self._confirmed = asyncio.Event()
+        """Set when the work may start: at once after a quick grant, else after the first renewal."""
+        self._deadline_lock = native_lock()  # an expiry that a thread has seen must not be revived
+        self._renewals: set[asyncio.Task[None]] = set()
+        self._releasing: asyncio.Task[None] | None = None
+        self._is_left_to_expire = False
+        self._retry_at = sent_at
+        if now() < sent_at + self._lease * _RENEWAL_SHARE:
+            self._confirmed.set()
+            self._deadline, self._renew_at = sent_at + self._lease, sent_at + self._lease * _RENEWAL_SHARE
+        else:  # until a renewal succeeds, the deadline only limits the wait for it
+            self._deadline, self._renew_at = now() + self._lease, now()
+        self._timer: asyncio.Handle | Timer = asyncio.get_running_loop().call_soon(self._tick)
+        blocks.watch(self._deadline)
+
+    async def confirm(self) -> None:
+        """Returns when the work may start. Otherwise raises `claim_lost`, and the caller must release the claim."""
+        async with interrupted_by(self.lost):
+            await self._confirmed.wait()
+        self.lost.raise_if_set()
+
+    def lose(self, reason: str) -> None:
+        if not self._is_lost and self._confirmed.is_set() and (expiry := self._expiry()) and is_caused_by_block(expiry):
+            logger.warning("%s", expiry.message)
+        self._is_lost, self.has_work = True, False
+        self._timer.cancel()
+        self.interrupt(reason)
+
+    def interrupt(self, reason: str) -> None:
+        """Sets `lost`, while the renewals continue."""
+        self.lost.abort(self._lost_error(reason))
+
+    def leave_to_expire(self, reason: str) -> None:
+        """Ends the renewals of a claim whose work still runs. No release follows."""
+        logger.warning("%s is left to expire, since its work has not ended: return when `lost` is set", self._what)
+        self.lose(reason)
+        self._is_left_to_expire = True
+
+    @property
+    def is_release_canceled(self) -> bool:
+        """Whether the release was cut off. The end of `asyncio.run` does that, since it cancels all tasks."""
+        return self._releasing is not None and self._releasing.cancelling() > 0
+
+    async def release(self) -> None:
+        """Idempotent. The release continues if its caller is canceled."""
+        if self._is_left_to_expire:
+            return
+        if self._releasing is None or self.is_release_canceled:
+            was_held = (not self._is_lost or self.is_release_canceled) and self._expiry() is None
+            self.lose("it was released")
+            self._releasing = asyncio.create_task(self._release(was_held))
+        await asyncio.shield(self._releasing)
+
+    async def _release(self, was_held: bool) -> None:
+        if self._renewals:
+            await asyncio.wait(self._renewals)  # a later renewal would acquire a permit again
+        try:
+            await self._grant.release(_RELEASE_TIMEOUT if was_held else _LOST_RELEASE_TIMEOUT)
+        except HedgerowError as error:
+            if was_held:
+                logger.warning("%s was not released, and is free when its lease expires: %s", self._what, error)
+
+    def _tick(self) -> None:
+        """Sends a renewal if one is due, without waiting for earlier renewals."""
+        time = now()
+        if time >= self._deadline:
+            self.lose(self._expiry_reason)
+            return
+        if time >= max(self._renew_at, self._retry_at):
+            self._retry_at = time + max(self._lease * _RETRY_SHARE, _MIN_RENEWAL_INTERVAL)
+            renewal = asyncio.create_task(self._renew())
+            self._renewals.add(renewal)
+            renewal.add_done_callback(self._renewals.discard)
+        delay = min(max(self._renew_at, self._retry_at) - time, self._deadline - time, _MAX_TICK_INTERVAL)
+        self._timer = Timer(delay, self._tick)
+
+    async def _renew(self) -> None:
+        sent_at = now()
+        try:
+            lease = await self._grant.renew(max(self._lease * _RENEWAL_TIMEOUT_SHARE, _MIN_RENEWAL_INTERVAL))
+        except HedgerowError as error:
+            if error.code == "claim_lost":
+                self.lose(error.message.rpartition(" is lost: ")[2])
+            self._expiry_reason = f"{_NOT_RENEWED}: {error.message}"
+            return  # the next tick sends another renewal
+        self._expiry_reason = _NOT_RENEWED
+        with self._deadline_lock:
+            if lease is None or now() >= self._deadline:
+                return
+            self._lease = lease.to_seconds()
+            deadline = sent_at + self._lease
+            self._deadline = max(self._deadline, deadline) if self._confirmed.is_set() else deadline
+        self._renew_at = now() + self._lease * _RENEWAL_SHARE
+        self._blocks.watch(self._deadline)
+        self._confirmed.set()
+
+    def _expiry(self) -> HedgerowError | None:
+        with self._deadline_lock:
+            if now() < self._deadline:
+                return None
+        problem = f"{self._what} is lost: {_NOT_RENEWED}"
+        blocked = self._blocks.blocked_error(self._deadline - self._lease, "claim_lost", problem)
+        return blocked or self._lost_error(self._expiry_reason)
+
+    def _lost_error(self, reason: str) -> HedgerowError:
+        return HedgerowError("claim_lost", f"{self._what} is lost: {reason}")

@@ -1,0 +1,68 @@
+"""Decides whether a wait for a lock or permit continues after a failed call."""
+
+from typing import Literal
+
+from .._errors import HedgerowError
+from .._runtime.clock import now
+from .._transport.calls import Calls
+from .._transport.retry_rules import error_after_unknown_outcome, is_outcome_unknown, is_transient
+
+_REFUSAL_CODES = ("not_acquired", "claim_lost")
+"""The node has ended one call's wait, or the grant was lost before its work began. The next call follows at once."""
+_SILENCE_CODES = ("unavailable", "timeout", "outcome_unknown")
+"""Errors that a wrong address can cause."""
+_NODE_HAS_WAITED = 1
+"""Seconds after which a broken call shows that a node has held it, and then died. A wrong address fails sooner."""
+_MIN_WAIT = 0.001
+"""Seconds. A request counts its wait in milliseconds."""
+
+
+class ClaimWait:
+    """One caller's wait from `since` to `deadline`. Once a node has responded, it continues through any outage."""
+
+    def __init__(self, calls: Calls, since: float, deadline: float) -> None:
+        self.since = since
+        self.deadline = deadline
+        self.is_try = deadline == since
+        """Whether the caller takes only a free lock or permit."""
+        self._calls = calls
+        self._connect_deadline = now() + calls.timeout
+        self._has_responded = False
+        self._earlier_grant: Literal["none", "lost", "unknown"] = "none"
+        """Whether an earlier call of this wait has got a grant. The node may keep that until its lease ends."""
+        self._failures = 0
+
+    def pause_after(self, error: HedgerowError, sent_at: float) -> float | None:
+        """Returns the seconds before the next call, or None if the error ends the wait.
+
+        Raises `outcome_unknown` in place of a try's refusal, if the holder may be the caller's own earlier call.
+        """
+        self._record(error, sent_at)
+        is_refusal = error.code in _REFUSAL_CODES
+        waits_for_own_permit = error.code == "already_held" and self._earlier_grant != "none" and not self.is_try
+        pause = 0 if is_refusal else self._calls.retry_delay(error, self._failures)
+        has_time = now() + pause + _MIN_WAIT < self._end(is_refusal, pause)
+        if has_time and (is_refusal or waits_for_own_permit or is_transient(error)):
+            self._failures = 0 if is_refusal else self._failures + 1
+            return pause
+        if self.is_try and self._earlier_grant == "unknown" and not is_outcome_unknown(error):
+            raise error_after_unknown_outcome(error) from error
+        return None
+
+    def _record(self, error: HedgerowError, sent_at: float) -> None:
+        if is_outcome_unknown(error):
+            self._earlier_grant = "unknown"
+        elif error.code == "claim_lost" and self._earlier_grant == "none":
+            self._earlier_grant = "lost"
+        has_node_died = error.code == "outcome_unknown" and now() > sent_at + _NODE_HAS_WAITED
+        if error.code not in _SILENCE_CODES or has_node_died:
+            self._has_responded = True
+
+    def _end(self, is_refusal: bool, pause: float) -> float:
+        """The time by which the next call must begin."""
+        if self.is_try and not is_refusal:
+            return self._connect_deadline  # a try does not wait for the holder, but for a node
+        # Each address has failed, and may be wrong. A Service gets two calls, since one pod may have vanished.
+        if pause > 0 and self._failures > 0 and not self._has_responded:
+            return min(self.deadline, self._connect_deadline)
+        return self.deadline

@@ -1,0 +1,114 @@
+"""The requests that acquire, renew and release one lock or permit."""
+
+import math
+import uuid
+
+from protobuf.wkt import Duration
+
+from .._arguments import Seconds, check_count, check_text, seconds_of
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._older import HoldSupport
+from .._runtime.clock import now
+from .._transport.calls import MAX_DURATION, Calls
+from .._transport.service import Service
+from .._worker_name import worker_name
+from .claim import Grant
+
+RESPONSE_TIMEOUT = 5
+"""Seconds after the end of the wait within which a node must respond. It may have to find a new leader first."""
+
+
+def lease_ms_of(lease: Seconds) -> int:
+    return round(seconds_of("lease", lease, 1, MAX_DURATION) * 1000)
+
+
+class LockRequests:
+    def __init__(self, calls: Calls, name: str, lease: Seconds, label: str | None) -> None:
+        label = worker_name() if label is None else label
+        check_text(name=name, label=label)
+        self.what = f"lock {name!r}"
+        self.fence_name: str | None = name
+        self._calls = calls
+        self._name = name
+        self._label = label
+        self._lease_ms = lease_ms_of(lease)
+
+    async def request_grant(self, wait: float, waited: float, wait_id: str) -> Grant:
+        """Makes one attempt, which the node holds for up to `wait` seconds. `waited` keeps the queue position."""
+        calls, name = self._calls, self._name
+        request = pb.AcquireLockRequest(
+            name=name,
+            lease_ms=self._lease_ms,
+            label=self._label,
+            wait=_duration_of(wait),
+            waited=_duration_of(waited),
+            wait_id=wait_id,
+        )
+        granted = await calls.attempt(Service.acquire_lock, request, _attempt_timeout(calls, wait))
+        renewal = pb.AcquireLockRequest(name=name, lease_ms=self._lease_ms, token=granted.token)
+
+        async def renew(timeout: float) -> Duration | None:
+            return (await calls.call(Service.acquire_lock, renewal, "read", timeout)).lease
+
+        async def release(timeout: float) -> None:
+            request = pb.ReleaseLockRequest(name=name, token=granted.token)
+            await calls.call(Service.release_lock, request, "idempotent", timeout)
+
+        return Grant(granted.token, granted.lease, renew, release)
+
+
+class PermitRequests:
+    """Without an `owner` each permit gets a new one, since each thread or task needs its own permit."""
+
+    def __init__(self, calls: Calls, hold_support: HoldSupport, name: str, limit: int, owner: str | None) -> None:
+        check_text(name=name, owner="-" if owner is None else owner)
+        check_count(1, limit=limit)
+        self.what = f"semaphore {name!r} of {limit}"
+        self.fence_name: str | None = None
+        """A permit is no fence."""
+        self._calls = calls
+        self._hold_support = hold_support
+        self._name = name
+        self._limit = limit
+        self._owner = owner
+
+    async def request_grant(self, wait: float, waited: float, wait_id: str) -> Grant:
+        """As for a lock. Each attempt has a new `hold`, which its renewals and its release repeat."""
+        calls, name, limit = self._calls, self._name, self._limit
+        if self._owner is not None and not self._hold_support.is_known:
+            sent_at = now()
+            self._hold_support.check(await calls.attempt(Service.status, pb.StatusRequest(), RESPONSE_TIMEOUT), sent_at)
+        hold = str(uuid.uuid4())
+        owner = self._owner or f"{worker_name()}/{hold}"
+        request = pb.AcquireSemaphoreRequest(
+            name=name,
+            limit=limit,
+            owner=owner,
+            hold=hold,
+            wait=_duration_of(wait),
+            waited=_duration_of(waited),
+            wait_id=wait_id,
+        )
+        granted = await calls.attempt(Service.acquire_semaphore, request, _attempt_timeout(calls, wait))
+        renewal = pb.AcquireSemaphoreRequest(name=name, limit=limit, owner=owner, hold=hold, wait=Duration())
+
+        async def renew(timeout: float) -> Duration | None:
+            return (await calls.call(Service.acquire_semaphore, renewal, "read", timeout)).lease
+
+        async def release(timeout: float) -> None:
+            request = pb.ReleaseSemaphoreRequest(name=name, owner=owner, hold=hold)
+            await calls.call(Service.release_semaphore, request, "idempotent", timeout)
+
+        return Grant(owner, granted.lease, renew, release)
+
+
+GrantRequests = LockRequests | PermitRequests
+
+
+def _attempt_timeout(calls: Calls, wait: float) -> float:
+    return calls.attempt_timeout(wait + RESPONSE_TIMEOUT, wait)
+
+
+def _duration_of(seconds: float) -> Duration:
+    """Rounds up to milliseconds."""
+    return Duration.from_nanos(math.ceil(min(seconds, MAX_DURATION) * 1000) * 1_000_000)

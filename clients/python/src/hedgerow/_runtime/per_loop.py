@@ -1,0 +1,27 @@
+"""A client's state that belongs to an event loop."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+from .fork import check_process
+
+_State = TypeVar("_State")
+
+
+class PerLoop(Generic[_State]):
+    """Creates the state at its first use on a loop. Some programs use one client in several calls of `asyncio.run`."""
+
+    def __init__(self, create: Callable[[], _State]) -> None:
+        self._create = create
+        self._states: dict[asyncio.AbstractEventLoop, _State] = {}
+
+    def get(self) -> _State:
+        """Returns the state of the running loop. Raises in a forked child, which must not use its parent's state."""
+        check_process()
+        loop = asyncio.get_running_loop()
+        if loop not in self._states:
+            for closed in [each for each in list(self._states) if each.is_closed()]:
+                self._states.pop(closed, None)
+            self._states[loop] = self._create()
+        return self._states[loop]

@@ -1,0 +1,1 @@
+"""Sends calls to the nodes, batches them, and retries them."""

@@ -1,0 +1,218 @@
+"""Decides when calls share a request.
+
+A call leaves at once while fewer than two requests are in flight. Otherwise it queues, and the whole queue leaves as a
+batch when a request ends or is late. "Shared requests" in src/client/DESIGN.md has all rules.
+"""
+
+import asyncio
+import math
+from collections.abc import Iterator
+from contextlib import suppress
+
+from .._errors import HedgerowError, closed_error
+from .._runtime.clock import now
+from .._runtime.threads import SIGNAL_POLL
+from .._runtime.timers import Timer
+from .batch_request import BatchRequest
+from .queued_call import QueuedCall
+from .service import Service
+from .wire_errors import connection_error, not_sent_error
+
+LATE_AFTER = 0.02
+"""Seconds after which a request no longer counts as in flight. Also the maximum time of a call in the queue.
+It is longer than a usual commit, and bounds the delay behind a slow request."""
+
+_MAX_IN_FLIGHT = 2
+"""The node works on one request while the next travels. More would make the batches smaller."""
+_MAX_BATCH_CALLS = 256
+"""The cost of the request is then negligible, and one failure hits few calls."""
+_MAX_BATCH_BYTES = 256 * 1024
+"""Well below the 1 MiB that nginx accepts by default."""
+_CALL_OVERHEAD = 40
+"""Maximum bytes that a batch adds to a call: the method's name, the timeout and tags, but no trace context."""
+_UNSUPPORTED_PAUSE = 60
+"""Seconds without batches after a refused one. An older node gets few of them, and its update is noticed soon."""
+
+
+class CallQueue:
+    """The calls of one kind to one address. The loop sends the batches, also for callers on other threads.
+
+    It has no mutex, since a signal handler may close the client between any two lines of a caller. Whichever thread
+    removes a call from `_queued` owns it. A race can only put an additional request in flight.
+    """
+
+    def __init__(self, service: Service, method: str, loop: asyncio.AbstractEventLoop) -> None:
+        self._service = service
+        self._method = method
+        self._loop = loop
+        self._queued: dict[QueuedCall, bool] = {}
+        self._in_flight: dict[object, float] = {}
+        """Each request with the time at which it becomes late, oldest first."""
+        self._lone_wait: object = None
+        """The last request that the node may hold."""
+        self._batches: set[BatchRequest] = set()
+        self._timer: Timer | None = None
+        self._is_flush_requested = False
+        """One thread wakes the loop for all, since each wake-up releases the GIL."""
+        self._unsupported_until = -math.inf
+        self._is_closed = False
+
+    def must_queue(self, may_wait: bool) -> bool:
+        if self._queued or (may_wait and self._has_lone_wait()):
+            return True
+        return len(self._in_flight) >= _MAX_IN_FLIGHT and self._busy_seconds() > 0
+
+    def begin_request(self, request: object, may_wait: bool) -> None:
+        self._in_flight[request] = now() + LATE_AFTER
+        if may_wait:
+            self._lone_wait = request
+
+    def end_request(self, request: object) -> None:
+        """Call it on the loop."""
+        if self._in_flight.pop(request, None) is not None and self._queued:
+            self._flush()
+
+    def end_blocking_request(self, request: object) -> None:
+        """The same on a program's thread."""
+        if self._in_flight.pop(request, None) is not None and self._queued:
+            self._request_flush()
+
+    async def wait(self, call: QueuedCall) -> None:
+        """Queues the call, and waits for its outcome. If it must go alone, call `end_request` after that."""
+        assert call.future is not None
+        try:
+            self._queued[call] = True
+            # An acquisition also queues behind one that waits at the node, while a request could leave.
+            if self._timer is None or (call.may_wait and self._busy_seconds() <= 0):
+                self._flush()
+            await call.future
+        except BaseException:
+            self._leave(call)
+            raise
+
+    def wait_blocking(self, call: QueuedCall) -> None:
+        """The same on a program's thread. If the call must go alone, call `end_blocking_request` after that."""
+        try:
+            self._queued[call] = True
+            # Since `must_queue`, another thread may have ended a request, and have found the queue empty.
+            if self._timer is None or self._busy_seconds() <= 0:
+                self._request_flush()
+            while not call.gate.acquire(timeout=SIGNAL_POLL):
+                if self._is_closed:
+                    raise closed_error()
+                if now() > call.give_up_at:  # the loop is blocked
+                    if self._queued.pop(call, False):
+                        raise not_sent_error(self._service.address)
+                    raise connection_error(self._service.address, TimeoutError())
+        except BaseException:
+            self._leave(call)
+            raise
+
+    def fail_if_queued(self, call: QueuedCall, error: HedgerowError) -> None:
+        if self._queued.pop(call, False):
+            call.finish(error)
+
+    async def close(self) -> None:
+        self._is_closed = True
+        self._flush()
+        if self._timer is not None:
+            self._timer.cancel()
+        if tasks := [batch.task for batch in self._batches]:
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+
+    def _has_lone_wait(self) -> bool:
+        """Only one request in flight may wait at the node, since two would delay a release. The next is a batch."""
+        return self._unsupported_until <= now() < self._in_flight.get(self._lone_wait, -math.inf)
+
+    def _busy_seconds(self) -> float:
+        """Seconds until the next request may leave, if no request ends before."""
+        late_at, time = list(self._in_flight.values()), now()
+        return 0 if len(late_at) < _MAX_IN_FLIGHT or time < self._unsupported_until else late_at[-_MAX_IN_FLIGHT] - time
+
+    def _leave(self, call: QueuedCall) -> None:
+        """Takes a call whose caller has gone out of the queue, or else out of its request."""
+        if not self._queued.pop(call, False):
+            with suppress(RuntimeError):  # the loop has closed, and the request with it
+                self._loop.call_soon_threadsafe(self._abandon, call)
+
+    def _request_flush(self) -> None:
+        """Lets the loop call `_flush`."""
+        if self._is_flush_requested:
+            return
+        try:
+            self._is_flush_requested = True
+            with suppress(RuntimeError):  # the loop has closed; the waiters notice `_is_closed`
+                self._loop.call_soon_threadsafe(self._flush)
+        except BaseException:  # as from Ctrl-C
+            self._is_flush_requested = False
+            raise
+
+    def _flush(self) -> None:
+        """Sends all queued calls, or sets the timer for that."""
+        self._is_flush_requested = False
+        if not self._queued:
+            return
+        if not self._is_closed and (delay := self._busy_seconds()) > 0:
+            self._timer = self._timer or Timer(delay, self._on_timer)
+            return
+        for calls in _split(self._take_calls()):
+            if len(calls) == 1 and not (calls[0].may_wait and self._has_lone_wait()):
+                self.begin_request(calls[0], calls[0].may_wait)
+                calls[0].finish(None)
+            else:
+                self._send(calls)
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        self._flush()
+
+    def _take_calls(self) -> Iterator[QueuedCall]:
+        """Empties the queue, and yields the calls that may share a request."""
+        time = now()
+        for call in self._queued.copy():
+            if not self._queued.pop(call, False) or (call.future is not None and call.future.cancelled()):
+                continue
+            if self._is_closed:
+                call.finish(closed_error())
+            elif time >= call.deadline:
+                call.finish(not_sent_error(self._service.address))
+            elif time < self._unsupported_until:
+                call.finish(None)
+            else:
+                yield call
+
+    def _send(self, calls: list[QueuedCall]) -> None:
+        def end(_: object) -> None:
+            self._batches.discard(batch)
+            self.end_request(batch)
+
+        batch = BatchRequest(self._service, self._method, calls, self._pause_batches)
+        self._batches.add(batch)
+        self.begin_request(batch, False)
+        batch.task.add_done_callback(end)
+
+    def _abandon(self, call: QueuedCall) -> None:
+        for batch in self._batches:
+            batch.abandon(call)
+        self.end_request(call)
+
+    def _pause_batches(self) -> None:
+        self._unsupported_until = now() + _UNSUPPORTED_PAUSE
+
+
+def _split(calls: Iterator[QueuedCall]) -> Iterator[list[QueuedCall]]:
+    """Yields the calls of each request. Calls with different tokens never share one."""
+    batch: list[QueuedCall] = []
+    total = 0
+    for call in calls:
+        size = len(call.content) + _CALL_OVERHEAD + (sum(map(len, call.trace.values())) if call.trace else 0)
+        is_full = len(batch) == _MAX_BATCH_CALLS or total + size > _MAX_BATCH_BYTES
+        if batch and (is_full or call.headers != batch[0].headers):
+            yield batch
+            batch, total = [], 0
+        batch.append(call)
+        total += size
+    if batch:
+        yield batch

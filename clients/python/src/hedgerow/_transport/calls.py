@@ -1,0 +1,354 @@
+"""Repeats failed calls, and moves to the next address."""
+
+import asyncio
+import contextvars
+import math
+from collections.abc import Awaitable, Coroutine, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Generic, cast
+
+from protobuf.wkt import Timestamp
+
+from .._arguments import Seconds, seconds_of
+from .._errors import HedgerowError, closed_error
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._older import uncomparable_version_error
+from .._runtime.clock import backoff, now
+from .._runtime.loop_thread import LoopThread
+from .._runtime.per_loop import PerLoop
+from .._runtime.signal import Signal, interrupted_by
+from .._runtime.timers import sleep
+from .block_meter import BlockMeter
+from .connection import Connection, Method
+from .hedged_attempts import HedgedAttempts
+from .log_time import LogTime
+from .queued_call import grace_of
+from .retry_rules import (
+    Idempotency,
+    error_after_unknown_outcome,
+    is_outcome_unknown,
+    is_permanent_refusal,
+    is_transient,
+    may_repeat,
+)
+from .service import Request, Response, Service
+from .wire_errors import not_sent_error
+
+FIRST_PAUSE, LONGEST_PAUSE = 0.05, 1
+"""Seconds between two attempts. The first pause hides a short fault, and the longest spares a node that recovers."""
+_MIN_ATTEMPT = 1
+"""Minimum seconds for an attempt that a retry can follow. A busy node may need that long."""
+_MIN_RETRY = 0.05
+"""Minimum seconds for a retry. A shorter retry would time out, and skip a working node."""
+_MIN_RETRY_AFTER_PAUSE = 0.25
+"""Seconds. A retry gets at least as much time as the pause before it, up to this limit."""
+_DRAIN_TIMEOUT = 2
+"""Seconds that `close` waits for calls in progress. A healthy node responds, and a silent one delays it little."""
+_MAX_BLOCKING_ATTEMPT = 1.75
+"""Maximum timeout of an attempt on the caller's thread. Ctrl-C and `close` cannot interrupt it, and wait up to 2 s."""
+_MAX_WRITE_ATTEMPT = 15
+"""Maximum seconds of a write's attempt, with several addresses. Later attempts must fit before its `valid_until`."""
+_MAX_EXPIRED_WRITES = 3
+"""Maximum `expired` errors of one write. It gets a new `valid_until` only if all its attempts had no effect."""
+_WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
+_NEVER_HEDGED = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
+"""A second acquisition could get a second grant, and renewals overlap by their own rules."""
+_ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest)
+"""A hedge could outlast its call, and undo the caller's next change. So a slow attempt ends, and is retried."""
+MAX_DURATION = 24 * 86_400
+"""Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
+CLOSE_POLL = 0.01
+"""Seconds between two checks of a closing client. It polls, so the end of each call or claim needs no notification."""
+
+
+@dataclass(eq=False, slots=True)
+class _Call(Generic[Request, Response]):
+    """One call, across its attempts."""
+
+    method: Method[Request, Awaitable[Response]]
+    request: Request
+    idempotency: Idempotency
+    deadline: float
+    is_write: bool = False
+    needs_valid_until: bool = False
+    """True before a write's first attempt, and after `expired`. All other attempts keep the time of the first."""
+    pause: float | None = None
+    """Seconds before the next attempt. None if no failure precedes it."""
+    failures: int = 0
+    expirations: int = 0
+    had_unknown_outcome: bool = False
+
+    def set_valid_until(self, time: Timestamp | None) -> None:
+        cast(Any, self.request).valid_until = time
+        self.needs_valid_until = False
+
+    def next_hedge_time(self) -> float:
+        """Infinite if no time is left for a hedge."""
+        time = now()
+        time += min(share_of(self.deadline - time), _MAX_WRITE_ATTEMPT if self.is_write else math.inf)
+        return time if time + _MIN_RETRY < self.deadline else math.inf
+
+
+class Calls:
+    """All calls of a client. They share one current address."""
+
+    def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
+        self.timeout = seconds_of("timeout", timeout, maximum=MAX_DURATION)
+        self.closed = Signal()
+        self.blocks = BlockMeter()
+        self.connection = connections[0]
+        """The current address."""
+        self.in_progress: set[object] = set()
+        """The calls for which `close` waits."""
+        self._connections = connections
+        self._log_time = LogTime()
+        self._hedged = PerLoop(HedgedAttempts)
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    async def call(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        idempotency: Idempotency,
+        timeout: Seconds | None = None,
+    ) -> Response:
+        """Repeats the call until its timeout, where that is safe."""
+        return await self._complete(self._new_call(method, request, idempotency, timeout))
+
+    def call_blocking(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        idempotency: Idempotency,
+        timeout: Seconds | None,
+        loop_thread: LoopThread,
+    ) -> Response:
+        """The same for a program's thread, which makes the first attempt itself. That saves two thread switches.
+
+        The loop does all that may take long, since `close` and Ctrl-C can interrupt it there: retries, the only attempt
+        of a call that is never repeated, and the read of the log's time before a write.
+        """
+        call = self._new_call(method, request, idempotency, timeout)
+        if call.needs_valid_until and (valid_until := self._log_time.valid_until()):
+            call.set_valid_until(valid_until)
+        loop = loop_thread.loop_for_blocking()
+        if loop is None or idempotency == "at_most_once" or call.needs_valid_until:
+            return loop_thread.run(self._complete(call))
+        self.in_progress.add(call)
+        try:
+            self.closed.raise_if_set()
+            try:
+                return self._accept(call, self._attempt_blocking(call, loop))
+            except HedgerowError as error:
+                if not self._plan_retry(call, error):
+                    raise
+            return loop_thread.run(self._complete(call))
+        finally:
+            self.in_progress.discard(call)
+
+    def start_task(
+        self, work: Coroutine[Any, Any, None], context: contextvars.Context | None = None
+    ) -> asyncio.Task[None]:
+        """Starts a task that sends requests for others. `close` ends it before the connections."""
+        task = asyncio.create_task(work, context=context)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    def has_called(self) -> bool:
+        return any(connection.has_called for connection in self._connections)
+
+    def timeout_of(self, given: Seconds | None) -> float:
+        return self.timeout if given is None else seconds_of("timeout", given, maximum=MAX_DURATION)
+
+    async def attempt(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        headers: Mapping[str, str] | None = None,
+    ) -> Response:
+        """Calls the current address once. Fails over to the next address after a transient error.
+
+        `headers` are those of the callers for whom this task sends the request.
+        """
+        connection, sent_at = self.connection, now()
+        if not self.closed.is_aborted:
+            self.blocks.watch(sent_at + timeout)
+        try:
+            return await connection.call(method, request, timeout, self.closed, headers)
+        except HedgerowError as error:
+            self._handle_failure(connection, request, error, sent_at, timeout)
+            raise
+
+    def fail_over(self, failed: Connection) -> None:
+        """Moves to the next address, unless another call has done so."""
+        if self.connection is failed:
+            self.connection = self._connections[(self._connections.index(failed) + 1) % len(self._connections)]
+
+    def withdraw(self, wait_id: str) -> bool:
+        """Whether the acquisition is in a queue or batch, where CancelWait cannot reach it. It is sent no further."""
+        return any(connection.withdraw(wait_id) for connection in self._connections)
+
+    def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
+        """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
+        return remaining if len(self._connections) == 1 else share_of(remaining, wait)
+
+    def retry_delay(self, error: HedgerowError, earlier_failures: int) -> float:
+        """Seconds before the next attempt. The first round over the addresses has no back-off."""
+        backoff_step = earlier_failures + 1 - len(self._connections)
+        return max(error.retry_delay, 0 if backoff_step < 0 else backoff(backoff_step, FIRST_PAUSE, LONGEST_PAUSE))
+
+    async def close(self) -> None:
+        deadline = now() + _DRAIN_TIMEOUT
+        while self.in_progress and now() < deadline:
+            await sleep(CLOSE_POLL)
+        self.closed.abort(closed_error())
+        self.blocks.stop()
+        await self._end_tasks()
+        for connection in self._connections:
+            await connection.close()
+
+    async def _end_tasks(self) -> None:
+        loop = asyncio.get_running_loop()
+        if tasks := [task for task in list(self._tasks) if task.get_loop() is loop]:
+            for task in tasks:
+                if not task.cancelling():
+                    task.cancel()
+            await asyncio.wait(tasks)
+
+    def _new_call(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        idempotency: Idempotency,
+        timeout: Seconds | None,
+    ) -> _Call[Request, Response]:
+        deadline, is_write = now() + self.timeout_of(timeout), isinstance(request, _WRITES)
+        return _Call(method, request, idempotency, deadline, is_write, needs_valid_until=is_write)
+
+    async def _complete(self, call: _Call[Request, Response]) -> Response:
+        """Makes the call's remaining attempts."""
+        self.in_progress.add(call)
+        try:
+            self.closed.raise_if_set()
+            while True:
+                if call.pause is not None:
+                    async with interrupted_by(self.closed):
+                        await sleep(call.pause)
+                if call.needs_valid_until:
+                    call.set_valid_until(self._log_time.valid_until() or await self._fetch_valid_until(call.deadline))
+                try:
+                    return self._accept(call, await self._hedged_attempt(call))
+                except HedgerowError as error:
+                    if not self._plan_retry(call, error):
+                        raise
+        finally:
+            self.in_progress.discard(call)
+
+    def _hedged_attempt(self, call: _Call[Request, Response]) -> Awaitable[Response]:
+        """With one address a hedge leaves when a client with several would call the next."""
+        attempt = self.attempt(call.method, call.request, self._next_timeout(call))
+        lacks_hedges = call.idempotency == "at_most_once" or isinstance(call.request, (_NEVER_HEDGED, _ORDER_DEPENDENT))
+        if len(self._connections) > 1 or lacks_hedges:
+            return attempt
+        return self._hedged.get().run(attempt, lambda: self._send_hedge(call), call.next_hedge_time)
+
+    async def _send_hedge(self, call: _Call[Request, Response]) -> Response:
+        if now() >= call.deadline:  # the process was blocked
+            raise not_sent_error(self.connection.address)
+        call.had_unknown_outcome |= call.idempotency == "idempotent"
+        self.connection.reconnect()
+        return await self.attempt(call.method, call.request, self._next_timeout(call))
+
+    def _attempt_blocking(self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop) -> Response:
+        connection, sent_at, timeout = self.connection, now(), min(self._next_timeout(call), _MAX_BLOCKING_ATTEMPT)
+        try:
+            return connection.call_blocking(call.method, call.request, timeout, loop)
+        except HedgerowError as error:
+            self._handle_failure(connection, call.request, error, sent_at, timeout)
+            raise
+
+    def _next_timeout(self, call: _Call[Any, Any]) -> float:
+        """Seconds for the call's next attempt."""
+        remaining = max(0.001, call.deadline - now())
+        if call.idempotency == "at_most_once":
+            return remaining
+        timeout = share_of(remaining) if isinstance(call.request, _ORDER_DEPENDENT) else self.attempt_timeout(remaining)
+        return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
+
+    def _accept(self, call: _Call[Any, Response], response: Response) -> Response:
+        """The response of each write is a reading of the log's clock."""
+        if call.is_write:
+            self._log_time.update(cast(Any, response).timestamp)
+        return response
+
+    def _handle_failure(
+        self, connection: Connection, request: object, error: HedgerowError, sent_at: float, timeout: float
+    ) -> None:
+        """Fails over after an attempt's transient error. Raises another error if that names the cause better."""
+        if is_transient(error):
+            self.fail_over(connection)
+        if unsupported := uncomparable_version_error(connection.address, error, _conditions_of(request).values()):
+            raise unsupported from None
+        if error.code == "timeout":
+            connection.reconnect()  # its other connections may be silent too
+            problem, due_at = f"the call to {connection.address} has timed out", sent_at + timeout + grace_of(timeout)
+            if blocked := self.blocks.timeout_error(sent_at, due_at, problem):
+                raise blocked from None
+
+    def _plan_retry(self, call: _Call[Any, Any], error: HedgerowError) -> bool:
+        """Returns whether another attempt follows the error, and prepares the call for it.
+
+        Raises `outcome_unknown` in place of a refusal if an earlier attempt may still take effect.
+        """
+        if error.code == "expired" and call.is_write and not call.had_unknown_outcome:
+            return self._plan_new_valid_until(call)
+        pause = self.retry_delay(error, call.failures)
+        if has_time_for_retry(pause, call.deadline) and may_repeat(error, call.idempotency):
+            call.had_unknown_outcome |= call.idempotency == "idempotent" and is_outcome_unknown(error)
+            call.failures, call.pause = call.failures + 1, pause
+            return True
+        is_conclusive = is_outcome_unknown(error) or is_permanent_refusal(error, _conditions_of(call.request))
+        if call.had_unknown_outcome and not is_conclusive:
+            raise error_after_unknown_outcome(error) from error
+        return False
+
+    def _plan_new_valid_until(self, call: _Call[Any, Any]) -> bool:
+        """An expired write starts again with a new reading of the log's clock, which may have jumped."""
+        call.expirations += 1
+        if call.expirations == _MAX_EXPIRED_WRITES:
+            return False
+        self._log_time.forget()
+        call.needs_valid_until, call.failures, call.pause = True, 0, None
+        return True
+
+    async def _fetch_valid_until(self, deadline: float) -> Timestamp | None:
+        """Reads the log's time. Returns None if the node reports none, as older releases do."""
+        try:
+            status = await self._complete(_Call(Service.status, pb.StatusRequest(ask_log_time=True), "read", deadline))
+            self._log_time.update(status.log_time)
+        except HedgerowError as error:
+            # A proxy may allow only writes. After a permanent error, the write reports its own.
+            if is_transient(error):
+                raise
+        return self._log_time.valid_until()
+
+
+def share_of(remaining: float, wait: float = 0) -> float:
+    """The part of a call's remaining seconds after which its node counts as silent."""
+    return min(remaining, max(remaining / 2, wait + _MIN_ATTEMPT))
+
+
+def has_time_for_retry(pause: float, deadline: float) -> bool:
+    """An attempt with almost no time would only replace the last error by a timeout."""
+    return now() + pause + max(_MIN_RETRY, min(pause, _MIN_RETRY_AFTER_PAUSE)) < deadline
+
+
+def _conditions_of(request: object) -> dict[str, str]:
+    """Returns the version that a write expects for each key."""
+    if isinstance(request, pb.TransactRequest):
+        return {each.key: each.version for each in request.conditions}
+    if isinstance(request, pb.PutRequest | pb.DeleteRequest | pb.PurgeRequest) and request.has_field("if_version"):
+        return {request.key: request.if_version}
+    return {}

@@ -1,0 +1,246 @@
+"""Single attempts at one address."""
+
+import asyncio
+import ipaddress
+import math
+import os
+import re
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
+from pathlib import Path
+from typing import Any, Protocol, TypeVar
+from urllib.parse import urlsplit
+
+import pyqwest
+
+from .._arguments import check_type
+from .._errors import HedgerowError, message_of
+from .._runtime.clock import now
+from .._runtime.fork import check_process
+from .._runtime.signal import Signal, interrupted_by
+from .._runtime.timers import time_limit
+from .queued_call import grace_of
+from .service import Request, Response, Service
+from .shared_requests import SharedRequests
+from .wire_errors import connection_error, stream_errors
+
+_Request_contra = TypeVar("_Request_contra", contravariant=True)
+_Result_co = TypeVar("_Result_co", covariant=True)
+
+File = str | os.PathLike[str]
+Token = str | Callable[[], str | None] | None
+
+STREAM_IDLE_TIMEOUT = 12
+"""Seconds without a message after which a stream counts as broken. Heartbeats come every 8."""
+_MIN_RECONNECT_INTERVAL = 1
+"""Minimum seconds between two reconnects, since many calls may time out at a node that is only slow."""
+
+
+class Method(Protocol[_Request_contra, _Result_co]):
+    """A method of the generated client, such as `Service.put`."""
+
+    @property
+    def __name__(self) -> str: ...
+
+    def __call__(
+        self, service: Service, request: _Request_contra, /, *, headers: Mapping[str, str], timeout_ms: int | None
+    ) -> _Result_co: ...
+
+
+class Connection:
+    """The calls to one address. It uses HTTP/1.1, so a renewal never queues behind waits and watches."""
+
+    def __init__(
+        self,
+        address: str,
+        token: Token,
+        ca_file: File | None,
+        cert_file: File | None,
+        key_file: File | None,
+        share_requests: bool,
+    ) -> None:
+        host = _host_of(address)
+        if (cert_file is None) != (key_file is None):
+            raise ValueError("only one of cert_file and key_file is set: pass both")
+        if (ca_file or cert_file) and not address.startswith("https:"):
+            raise ValueError(f"{address} has no TLS: use https, or omit ca_file and cert_file")
+        self.address = address.rstrip("/")
+        self._token = token
+        self._fixed_headers = {} if callable(token) else _headers_of(token)
+        self._attachment_headers: dict[str, str] = {}
+        self.shares_requests = share_requests
+        self._shared: SharedRequests | None = None
+        ca = _pem_of("ca_file", ca_file, "CERTIFICATE")
+        self._options: dict[str, Any] = {
+            "tls_ca_cert": ca,
+            "tls_cert": _pem_of("cert_file", cert_file, "CERTIFICATE"),
+            "tls_key": _pem_of("key_file", key_file, "PRIVATE KEY"),
+            "tls_include_system_certs": ca is None and address.startswith("https:"),
+            "http_version": pyqwest.HTTPVersion.HTTP1,
+            # An explicit proxy that excludes the host turns off the environment's proxy.
+            "proxy": pyqwest.Proxy(address, no_proxy=host) if is_loopback(host) else None,
+            "connect_timeout": 5,
+            "pool_idle_timeout": 5,  # shorter than the time for which a stopping pod still serves
+            "pool_max_idle_per_host": 64,
+            "use_system_dns": True,
+            "follow_redirects": False,
+        }
+        self._service: Service | None = None
+        self._may_reconnect_at = -math.inf
+
+    async def call(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        closed: Signal,
+        given_headers: Mapping[str, str] | None,
+    ) -> Response:
+        """Makes one attempt on the running loop. `closed` interrupts it."""
+        service, headers = self.service(), self.headers() if given_headers is None else given_headers
+
+        async def send_alone(timeout: float) -> Response:
+            try:
+                async with interrupted_by(closed, timeout + grace_of(timeout)):
+                    return await method(service, request, headers=with_timeout(headers, timeout), timeout_ms=None)
+            except TimeoutError as error:
+                raise connection_error(self.address, error) from None
+
+        shared = self._shared_requests(service, asyncio.get_running_loop())
+        return await (send_alone(timeout) if shared is None else shared.call(request, headers, timeout, send_alone))
+
+    def call_blocking(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        loop: asyncio.AbstractEventLoop,
+    ) -> Response:
+        """Makes one attempt on the calling thread. If the attempt joins a batch, `loop` sends that."""
+        service, headers = self.service(), self.headers()
+        blocking_method: Callable[..., Response] = getattr(service.blocking, method.__name__)
+
+        def send_alone(timeout: float) -> Response:
+            timeout_ms = math.ceil((timeout + grace_of(timeout)) * 1000)
+            return blocking_method(request, headers=with_timeout(headers, timeout), timeout_ms=timeout_ms)
+
+        shared = self._shared_requests(service, loop)
+        return send_alone(timeout) if shared is None else shared.call_blocking(request, headers, timeout, send_alone)
+
+    def reconnect(self) -> None:
+        """Gives later requests new connections, which a Service may lead to another pod."""
+        if self._service is not None and now() >= self._may_reconnect_at:
+            self._may_reconnect_at = now() + _MIN_RECONNECT_INTERVAL
+            self._service.connect()
+
+    def withdraw(self, wait_id: str) -> bool:
+        return self._shared is not None and self._shared.withdraw(wait_id)
+
+    def set_attachment(self, id: str | None) -> None:
+        """A stopping node goes on serving the calls that name an attachment."""
+        self._attachment_headers = {} if id is None else {"hedgerow-attachment": id}
+
+    async def stream(
+        self,
+        method: Method[Request, AsyncIterator[Response]],
+        request: Request,
+        first_timeout: float | None,
+        idle_timeout: float = STREAM_IDLE_TIMEOUT,
+    ) -> AsyncGenerator[Response, None]:
+        """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
+        responses = method(self.service(), request, headers=self.headers(), timeout_ms=None)
+        timeout = first_timeout or idle_timeout
+        try:
+            while (response := await self._await_stream(anext(responses, None), timeout)) is not None:
+                timeout = idle_timeout
+                yield response
+        finally:
+            if isinstance(responses, AsyncGenerator):
+                await self._await_stream(responses.aclose(), STREAM_IDLE_TIMEOUT)
+        raise HedgerowError("outcome_unknown", f"{self.address} ended the stream")
+
+    async def close(self) -> None:
+        self.shares_requests, self._may_reconnect_at = False, math.inf
+        if self._shared is not None and self._shared.loop is asyncio.get_running_loop():
+            await self._shared.close()
+        if self._service is not None:
+            await self._service.close()
+
+    @property
+    def has_called(self) -> bool:
+        return self._service is not None
+
+    def service(self) -> Service:
+        """The first call creates the transport, since a fork would lose the threads that it starts."""
+        check_process()
+        if self._service is None:
+            self._service = Service(self.address, self._options)
+        return self._service
+
+    def _shared_requests(self, service: Service, loop: asyncio.AbstractEventLoop) -> SharedRequests | None:
+        """Returns None if the call must go alone. The queues belong to one loop, until that loop is closed."""
+        if not self.shares_requests:
+            return None
+        if self._shared is None or (self._shared.loop is not loop and self._shared.loop.is_closed()):
+            self._shared = SharedRequests(service, loop)
+        return self._shared if self._shared.loop is loop else None
+
+    def headers(self) -> Mapping[str, str]:
+        headers = self._token_headers()
+        return {**headers, **self._attachment_headers} if self._attachment_headers else headers
+
+    def _token_headers(self) -> Mapping[str, str]:
+        if not callable(self._token):
+            return self._fixed_headers
+        try:
+            return _headers_of(self._token())
+        except Exception as error:  # renewals and background work retry only after a HedgerowError
+            raise HedgerowError("unauthenticated", f"the token function failed: {message_of(error)}") from error
+
+    async def _await_stream(self, step: Awaitable[Response], timeout: float) -> Response:
+        try:
+            async with time_limit(timeout):
+                with stream_errors(self.address):
+                    return await step
+        except TimeoutError as error:
+            raise connection_error(self.address, error) from None
+
+
+def with_timeout(headers: Mapping[str, str], timeout: float) -> dict[str, str]:
+    return {**headers, "connect-timeout-ms": str(math.ceil(timeout * 1000))}
+
+
+def _pem_of(name: str, file: File | None, kind: str) -> bytes | None:
+    pem = None if file is None else Path(file).read_bytes()
+    if pem is not None and f"{kind}-----".encode() not in pem:
+        raise ValueError(f"{name} has no {kind.lower()}: pass the path of a PEM file")
+    return pem
+
+
+def _headers_of(token: str | None) -> dict[str, str]:
+    if token is None:
+        return {}
+    check_type(str, token=token)
+    if not re.fullmatch(r"[!-~]+", token.strip()):
+        raise ValueError("token is empty, or has spaces or non-ASCII characters: pass only the text after rw or ro")
+    return {"authorization": f"Bearer {token.strip()}"}
+
+
+def _host_of(address: str) -> str:
+    fix = 'pass the URL of a node\'s HTTP listener, such as "http://127.0.0.1:9090"'
+    if "@" in address:
+        raise ValueError("an address has credentials: remove them, and pass token")
+    try:
+        url = urlsplit(address)
+        is_plain = url.port != 0 and not re.search(r"[\s?#,]", address)
+    except ValueError as error:
+        raise ValueError(f"address {address!r} is not a URL ({error}): {fix}") from None
+    if not address.startswith(("http://", "https://")) or not url.hostname or not is_plain:
+        raise ValueError(f"address {address!r} is not an HTTP URL: {fix}, or a list of them")
+    return url.hostname
+
+
+def is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"

@@ -1,0 +1,42 @@
+"""Which errors allow another attempt of a call."""
+
+from collections.abc import Mapping
+from typing import Literal
+
+from .._errors import HedgerowError
+
+Idempotency = Literal["read", "idempotent", "at_most_once"]
+"""Whether a call is safe to repeat. An `at_most_once` call is repeated only after an attempt that had no effect."""
+
+_NO_EFFECT_CODES = frozenset({"no_leader", "not_leader", "moved", "unavailable", "overloaded"})
+_OUTCOME_UNKNOWN_CODES = frozenset({"timeout", "outcome_unknown", "stopped"})
+
+
+def is_outcome_unknown(error: HedgerowError) -> bool:
+    return error.code in _OUTCOME_UNKNOWN_CODES
+
+
+def is_transient(error: HedgerowError) -> bool:
+    """Whether the call may succeed later, or at another node."""
+    return error.code in _NO_EFFECT_CODES or is_outcome_unknown(error)
+
+
+def may_repeat(error: HedgerowError, idempotency: Idempotency) -> bool:
+    return error.code in _NO_EFFECT_CODES or (is_outcome_unknown(error) and idempotency != "at_most_once")
+
+
+def is_permanent_refusal(error: HedgerowError, conditions: Mapping[str, str]) -> bool:
+    """Whether the cause is permanent, so an earlier attempt cannot take effect either.
+
+    Fencing tokens and versions are never reused. But a key may become absent again, the version `-` matches again, and
+    a used id may be erased.
+    """
+    if error.code != "conflict":
+        return error.code == "fenced"
+    # Older releases name no key, and have one condition.
+    version = next((version for key, version in conditions.items() if error.key in (None, key)), "")
+    return error.current is not None and version not in ("", "-")
+
+
+def error_after_unknown_outcome(last: HedgerowError) -> HedgerowError:
+    return HedgerowError("outcome_unknown", f"an earlier attempt may have succeeded; {last.message}")

@@ -1,0 +1,124 @@
+"""The generated clients. A unary call is a plain POST, which saves a third of its processor time."""
+
+from collections.abc import Awaitable, Mapping
+from contextlib import AbstractAsyncContextManager
+from typing import Any, TypeVar, cast
+
+import pyqwest
+from connectrpc.method import MethodInfo
+from connectrpc.request import Headers
+from protobuf import Message
+
+from .._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient, HedgerowServiceClientSync
+from .wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error
+
+Request = TypeVar("Request")
+Response = TypeVar("Response")
+
+STREAM_TYPE = "application/connect+proto"
+
+_PROTO = "application/proto"
+_UNARY_HEADERS = {"content-type": _PROTO, "connect-protocol-version": "1", "accept-encoding": "identity"}
+_STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
+
+
+class Service(HedgerowServiceClient):
+    """The methods of one address, for the event loop."""
+
+    def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
+        self.address = address
+        self._transport_options = transport_options
+        self.connect()
+
+    def connect(self) -> None:
+        """Creates new transports. Earlier ones close their connections when their last requests have ended."""
+        self.blocking = BlockingService(self.address, self._transport_options)
+        self._transport = pyqwest.HTTPTransport(**self._transport_options)
+        self._http = pyqwest.Client(self._transport)
+        super().__init__(self.address, http_client=self._http, send_compression=None, accept_compression=())
+
+    async def execute_unary(
+        self,
+        *,
+        request: Request,
+        method: MethodInfo[Request, Response],
+        headers: Headers | Mapping[str, str] | None = None,
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> Response:
+        """Ignores `timeout_ms`: the caller ends a late call by cancellation."""
+        content = encode(cast("Message[Any]", request))
+        try:
+            response = await self.post(method.name, headers or {}, content)
+        except Exception as error:
+            raise connection_error(self.address, error) from None
+        return _decode(self.address, method.output, response)
+
+    def post(
+        self, method: str, headers: Headers | Mapping[str, str], content: bytes
+    ) -> Awaitable[pyqwest.FullResponse]:
+        """Makes a unary call, whose response the caller judges."""
+        url = f"{self.address}/hedgerow.v1.HedgerowService/{method}"
+        return self._http.post(url, {**_UNARY_HEADERS, **headers}, content)
+
+    def post_stream(
+        self, method: str, headers: Mapping[str, str], content: bytes
+    ) -> AbstractAsyncContextManager[pyqwest.Response]:
+        """Opens a server stream, whose envelopes the caller writes and reads."""
+        url = f"{self.address}/hedgerow.v1.HedgerowService/{method}"
+        return self._http.stream("POST", url, {**_STREAM_HEADERS, **headers}, content)
+
+    async def close(self) -> None:
+        self.blocking.close()
+        await self._transport.aclose()
+
+
+class BlockingService(HedgerowServiceClientSync):
+    """The same methods for a program's threads."""
+
+    def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
+        self.address = address
+        self._transport = pyqwest.SyncHTTPTransport(**transport_options)
+        self._http = pyqwest.SyncClient(self._transport)
+        super().__init__(address, http_client=self._http, send_compression=None, accept_compression=())
+
+    def execute_unary(
+        self,
+        *,
+        request: Request,
+        method: MethodInfo[Request, Response],
+        headers: Headers | Mapping[str, str] | None = None,
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> Response:
+        url, content = f"{self.address}/{method.service_name}/{method.name}", encode(cast("Message[Any]", request))
+        timeout = None if timeout_ms is None else timeout_ms / 1000
+        try:
+            response = self._http.post(url, {**_UNARY_HEADERS, **(headers or {})}, content, timeout=timeout)
+        except Exception as error:
+            raise connection_error(self.address, error) from None
+        return _decode(self.address, method.output, response)
+
+    def close(self) -> None:
+        self._transport.close()
+
+
+def encode(request: "Message[Any]") -> bytes:
+    try:
+        return request.to_binary()
+    except ENCODING_ERRORS as error:
+        raise encoding_error(error) from None
+
+
+def is_success(response: pyqwest.FullResponse) -> bool:
+    return response.status == 200 and response.headers.get("content-type") == _PROTO
+
+
+def _decode(address: str, kind: type[Response], response: pyqwest.FullResponse) -> Response:
+    """Returns the message of a unary call's response, or raises its error."""
+    if not is_success(response):
+        raise response_error(address, response)
+    try:
+        return cast(Response, cast("type[Message[Any]]", kind).from_binary(response.content))
+    except Exception as error:
+        raise connection_error(address, error) from None

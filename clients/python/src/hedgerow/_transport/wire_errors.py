@@ -1,0 +1,143 @@
+"""Translates the errors of nodes, proxies and connections."""
+
+import asyncio
+import base64
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from typing import Any
+
+import pyqwest
+from connectrpc.client import ResponseMetadata
+from connectrpc.errors import ConnectError
+
+from .._errors import HedgerowError, RejectedError, Rejection
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._older import missing_call_error
+
+ENCODING_ERRORS = (TypeError, ValueError, OverflowError)
+
+_FORMAT_ERRORS = (ValueError, TypeError, KeyError, AttributeError)
+_NODES_FIX = "check that the nodes behind the proxy are running"
+_ADDRESS_FIX = "check that the address is a node's HTTP listener, with https if that has TLS"
+_PROXY_ERRORS = {
+    400: ("invalid_argument", "see the proxy's log"),
+    401: ("unauthenticated", "send the credentials that the proxy requires"),
+    403: ("forbidden", "allow this client at the proxy"),
+    404: ("not_found", "correct the address, or route /hedgerow.v1.HedgerowService/ to a node"),
+    413: ("too_large", "raise the proxy's limit for request bodies"),
+    429: ("overloaded", "raise the proxy's rate limit, or try again later"),
+    502: ("outcome_unknown", _NODES_FIX),
+    503: ("unavailable", _NODES_FIX),
+    504: ("outcome_unknown", f"raise the proxy's timeout, and {_NODES_FIX}"),
+}
+# Reasons in Envoy's 503. A node may have received the request if only the first pattern matches.
+_MAYBE_SENT = re.compile(rb"disconnect/reset before headers")
+_NOT_SENT = re.compile(rb"connection (failure|timeout)|overflow|refused")
+
+
+def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowError:
+    """The error of a unary call whose response has no result."""
+    node_error = None
+    with suppress(*_FORMAT_ERRORS):  # a proxy's body has another form
+        node_error = _node_error_of_json(address, json.loads(response.content))
+    return node_error or _proxy_error(address, response.status, response.headers, response.content)
+
+
+def end_of_stream_error(address: str, message: bytes) -> HedgerowError:
+    """The error of the calls that have no result at a stream's last message."""
+    cause = "the response has no result"
+    with suppress(*_FORMAT_ERRORS):  # the message has no error
+        error = json.loads(message)["error"]
+        cause = f"{error['code']}: {error.get('message', '')}"
+        if node_error := _node_error_of_json(address, error):
+            return node_error
+        if code := {"unimplemented": "not_supported", "permission_denied": "forbidden"}.get(error["code"]):
+            return HedgerowError(code, f"{address} has refused the request ({cause}): see the proxy's log")
+    return interrupted_error(address, cause)
+
+
+def batched_error(address: str, error: pb.BatchedError | pb.FeedFailure) -> HedgerowError:
+    return _node_error(address, error.message, error.detail) or interrupted_error(address, error.message)
+
+
+@contextmanager
+def stream_errors(address: str) -> Iterator[None]:
+    """Translates the errors of a stream that is read in the block."""
+    with ResponseMetadata() as metadata:
+        try:
+            yield
+        except ConnectError as error:
+            if isinstance(error.__cause__, asyncio.CancelledError):
+                raise error.__cause__ from None  # Connect wraps it, which would keep the task alive
+            detail = next((value for each in error.details if (value := each.value(pb.ErrorDetail))), None)
+            if node_error := _node_error(address, error.message, detail):
+                raise node_error from None
+            status, cause = metadata.http_status, error.__cause__ or error
+            if status is None and isinstance(cause, ENCODING_ERRORS):
+                raise encoding_error(cause) from None
+            if status is not None and status != 200:
+                raise _proxy_error(address, status, metadata.headers, None) from None
+            raise connection_error(address, cause if status is None else error) from None
+
+
+def encoding_error(cause: BaseException) -> HedgerowError:
+    return HedgerowError("invalid_argument", f"the request cannot be encoded: {cause}")
+
+
+def connection_error(address: str, cause: BaseException) -> HedgerowError:
+    """Only a connection that was never made proves that the call had no effect."""
+    if isinstance(cause, TimeoutError):
+        fix = "check that its node runs, or raise the timeout"
+        return HedgerowError("timeout", f"{address} did not respond in time: {fix}")
+    if isinstance(cause, ConnectionError):
+        fix = 'start a node there, as with "hedgerow dev", or correct the address'
+        if "certificate" in str(cause):
+            fix = "pass its authority as ca_file, and use a host name of its certificate"
+        return HedgerowError("unavailable", f"cannot connect to {address} ({cause}): {fix}")
+    return interrupted_error(address, cause)
+
+
+def not_sent_error(address: str) -> HedgerowError:
+    """The error of a call whose time has ended in the client's queue. `timeout` would mean an unknown outcome."""
+    problem = f"the call to {address} was not sent in time, since this process was busy or blocked"
+    return HedgerowError("overloaded", f"{problem}: raise the timeout, or make fewer calls at once")
+
+
+def interrupted_error(address: str, cause: BaseException | str) -> HedgerowError:
+    message = f"the call to {address} was interrupted ({cause}): if it happens again, {_ADDRESS_FIX}"
+    return HedgerowError("outcome_unknown", message)
+
+
+def _node_error_of_json(address: str, error: Any) -> HedgerowError | None:
+    detail = None
+    for each in error.get("details", ()):
+        if each["type"] == "hedgerow.v1.ErrorDetail":
+            detail = pb.ErrorDetail.from_binary(base64.b64decode(each["value"] + "=="))
+    return _node_error(address, str(error.get("message", "")), detail)
+
+
+def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> HedgerowError | None:
+    if missing := missing_call_error(address, message):
+        return missing
+    if detail is None:
+        return None
+    current = detail.current if detail.has_field("current") else None
+    error = HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
+    if isinstance(error, RejectedError) and detail.rejection is not None:
+        error.rejection = Rejection(detail.rejection.code, detail.rejection.text)
+    return error
+
+
+def _proxy_error(
+    address: str, status: int, headers: Mapping[str, str] | pyqwest.Headers, body: bytes | None
+) -> HedgerowError:
+    """`body` is None for a stream, since Connect drops it. The outcome of a 503 is then unknown."""
+    code, fix = _PROXY_ERRORS.get(status, ("outcome_unknown", _ADDRESS_FIX))
+    if status == 503 and (body is None or (_MAYBE_SENT.search(body) and not _NOT_SENT.search(body))):
+        code = "outcome_unknown"
+    retry_after = headers.get("retry-after", "")
+    delay = int(retry_after) if retry_after.isdecimal() else math.inf if status == 429 else 0
+    return HedgerowError(code, f"HTTP status {status} from {address}, not from a node: {fix}", retry_delay=delay)

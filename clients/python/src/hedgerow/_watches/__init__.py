@@ -1,0 +1,1 @@
+"""Watches, mirrors and subscriptions, and the feeds that carry them."""

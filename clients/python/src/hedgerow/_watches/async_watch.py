@@ -1,0 +1,176 @@
+"""The iterator of a watch or subscription."""
+
+import asyncio
+import threading
+import weakref
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Generic, Self
+
+from .._errors import HedgerowError
+from .._runtime.clock import now
+from .._runtime.fork import is_forked
+from .._runtime.per_loop import PerLoop
+from .._runtime.signal import Signal, ThreadSignal
+from .resumed_stream import Item, ResumedStream
+from .streams import Streams
+from .subscription import Subscription
+
+_TIME_SLICE = 0.005
+"""Seconds after which a consumer with unread items gives other tasks a turn, such as the renewals of leases."""
+
+_Until = asyncio.Event | threading.Event | None
+
+
+class AsyncWatch(Generic[Item]):
+    """An iterator that starts at `async with`, or else at its first item. It ends with `close` or its `until`.
+
+    Within `async with` a canceled read, as by `wait_for`, changes nothing. Without it, the node stops sending
+    until the next read, and the watch then continues at its position.
+    """
+
+    def __init__(
+        self, create: Callable[[Streams], ResumedStream[Any, Item]], streams: PerLoop[Streams], until: object
+    ) -> None:
+        until = until.source if isinstance(until, ThreadSignal) else until
+        if until is not None and not isinstance(until, asyncio.Event | threading.Event):
+            raise TypeError(f"until is {type(until).__name__}: pass an Event, such as the `lost` of a lock")
+        self._create = create
+        self._streams = streams
+        self._until: _Until = until
+        self._is_entered = False
+        self._is_closed = False
+        self._reading = asyncio.Lock()
+        self._reader: _Reader[Item] | None = None
+        self._finalizer: weakref.finalize[Any, Any] | None = None
+        self._slice_ends_at = 0.0
+
+    async def __aenter__(self) -> Self:
+        try:
+            async with self._reading:
+                stream = await self._open()
+                while not self._has_ended(stream) and not stream.try_start():
+                    await stream.wait()
+            if isinstance(stream, Subscription) and not stream.is_confirmed:
+                problem = "the subscription has ended before a node confirmed it"
+                raise HedgerowError("canceled", f"{problem}: check its `until`, and that the node runs")
+        except BaseException:  # no `__aexit__` follows
+            self._close()
+            raise
+        self._is_entered = True
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Item:
+        async with self._reading:
+            stream = await self._open()
+            try:
+                if now() > self._slice_ends_at:
+                    await stream.streams.pacer.yield_turn()
+                    self._slice_ends_at = now() + _TIME_SLICE
+                while not self._has_ended(stream):
+                    if (item := stream.take()) is not None:
+                        return item
+                    await stream.wait()
+                    self._slice_ends_at = now() + _TIME_SLICE
+            except asyncio.CancelledError:
+                if not self._is_entered:  # the task's exception may keep this iterator alive for long
+                    stream.suspend()
+                raise
+            except HedgerowError:
+                if not self._is_stopped():
+                    self._close()
+                    raise
+            self._close()
+            raise StopAsyncIteration
+
+    async def close(self) -> None:
+        """Ends the iteration, also in another task."""
+        self._close()
+
+    async def aclose(self) -> None:
+        """The same as `close`, for `contextlib.aclosing` and for servers that expect an async generator."""
+        self._close()
+
+    def _close(self) -> None:
+        self._is_closed = True
+        self._stop_reader()
+
+    def _stop_reader(self) -> None:
+        if self._reader is not None and self._finalizer is not None and self._finalizer.detach():
+            self._reader.close()
+
+    def _is_stopped(self) -> bool:
+        """Whether the program has ended the iteration."""
+        return self._is_closed or self._was_until_set()
+
+    def _was_until_set(self) -> bool:
+        has_noticed_until = self._reader is not None and self._reader.has_noticed_until
+        return has_noticed_until or (self._until is not None and self._until.is_set())
+
+    def _has_ended(self, stream: ResumedStream[Any, Item]) -> bool:
+        """Raises if the client is closed."""
+        if self._is_stopped():
+            return True
+        stream.streams.calls.closed.raise_if_set()
+        return False
+
+    async def _open(self) -> ResumedStream[Any, Item]:
+        streams = self._streams.get()
+        if self._reader is None:
+            await streams.pacer.admit()  # a program may start thousands of watches in one turn
+            return self._start(self._create(streams))
+        stream = self._reader.stream
+        if stream.streams is streams or self._is_stopped():
+            return stream
+        if not stream.streams.pacer.loop.is_closed():
+            raise RuntimeError("the watch belongs to another event loop: start a new watch on this loop")
+        self._stop_reader()
+        stream.move_to(streams)
+        return self._start(stream)
+
+    def _start(self, stream: ResumedStream[Any, Item]) -> ResumedStream[Any, Item]:
+        self._reader = _Reader(stream, self._until)
+        self._finalizer = weakref.finalize(self, self._reader.close_soon)
+        self._finalizer.atexit = False
+        self._slice_ends_at = now() + _TIME_SLICE
+        return stream
+
+
+class _Reader(Generic[Item]):
+    """The part of an iterator that the client refers to. So an abandoned iterator is collected, and closes this."""
+
+    def __init__(self, stream: ResumedStream[Any, Item], until: _Until) -> None:
+        self.stream = stream
+        self.has_noticed_until = False
+        """A plain event may be cleared again."""
+        self._until = until
+        stream.streams.calls.closed.add_listener(self.close)
+        if isinstance(until, Signal):
+            until.add_listener(self._notice_until)
+        elif until is not None:
+            stream.streams.event_poller.add(self._notice_until, until)
+
+    def close(self) -> None:
+        streams = self.stream.streams
+        streams.calls.closed.remove_listener(self.close)
+        if isinstance(self._until, Signal):
+            self._until.remove_listener(self._notice_until)
+        if not streams.pacer.loop.is_closed() and not is_forked():
+            streams.event_poller.remove(self._notice_until)
+            self.stream.suspend()
+
+    def close_soon(self) -> None:
+        """Any thread may call it, between any two lines."""
+        if not is_forked():
+            with suppress(RuntimeError):  # the loop has closed, and its streams with it
+                self.stream.streams.pacer.loop.call_soon_threadsafe(self.close)
+
+    def _notice_until(self) -> None:
+        self.has_noticed_until = True
+        self.close()

@@ -9,7 +9,7 @@ import { memberToWire } from "../../rpc/member-wire.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
-import { withHeartbeats } from "./watches.ts";
+import { withHeartbeats } from "../feed/heartbeats.ts";
 
 const { method } = HedgerowService;
 

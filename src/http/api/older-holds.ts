@@ -22,7 +22,7 @@ import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions, Clock } from "../../runtime/runtime.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
-import { HEARTBEAT_MS } from "./watches.ts";
+import { HEARTBEAT_MS } from "../feed/heartbeats.ts";
 
 /** Handles KeepHold. */
 export function keepHoldRoute(holds: HoldDirectory): PeerRoute {

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { WatchFeedResponseSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
-import { HEARTBEAT_MS } from "../api/watches.ts";
+import { HEARTBEAT_MS } from "./heartbeats.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 
 export type FeedResponse = MessageInitShape<typeof WatchFeedResponseSchema>;

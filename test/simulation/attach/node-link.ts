@@ -9,7 +9,7 @@ import type { AttachServer } from "../../../src/attach/attach-server.ts";
 import type { AttachmentCalls } from "../../../src/client/attach/attachment-calls.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import * as wire from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { withHeartbeats } from "../../../src/http/api/watches.ts";
+import { withHeartbeats } from "../../../src/http/feed/heartbeats.ts";
 import type { Core } from "../../../src/node/core.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";

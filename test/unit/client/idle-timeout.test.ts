@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { connect } from "../../../src/client/node.ts";
 import { fetchClient } from "../../../src/client/transport/http-client.ts";
 import { IDLE_TIMEOUT_MS, withIdleTimeout } from "../../../src/client/transport/idle-timeout.ts";
-import { HEARTBEAT_MS } from "../../../src/http/api/watches.ts";
+import { HEARTBEAT_MS } from "../../../src/http/feed/heartbeats.ts";
 import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { until } from "../../kit/wait.ts";

@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { HEARTBEAT_MS, withHeartbeats } from "../../../src/http/api/watches.ts";
+import { HEARTBEAT_MS, withHeartbeats } from "../../../src/http/feed/heartbeats.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";
 import { Machine } from "../../simulation/world/machine.ts";

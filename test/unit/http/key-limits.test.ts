@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { LogEntry } from "../../../src/api/keys.ts";
 import { IS_ADMITTED } from "../../../src/concurrency/call-gate.ts";
-import { HEARTBEAT_MS } from "../../../src/http/api/watches.ts";
+import { HEARTBEAT_MS } from "../../../src/http/feed/heartbeats.ts";
 import type { WatchBatch } from "../../../src/api/watches.ts";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { systemClock } from "../../../src/runtime/system.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { TIMED_HEARTBEAT_MS } from "../../../../src/http/api/watches.ts";
+import { TIMED_HEARTBEAT_MS } from "../../../../src/http/feed/heartbeats.ts";
 import {
   MAX_NODE_TOPIC_BYTES,
   MAX_UNSENT_TOPIC_BYTES,

@@ -39,9 +39,8 @@ def test_a_message_for_many_subscribers_is_one_object_and_wakes_them_in_several_
         assert max(len(list(same)) for _, same in itertools.groupby(sorted(turn for turn, _ in results))) <= 128
 
     turns: list[None] = []
-    monkeypatch.setattr(
-        "hedgerow._watches.async_watch._TIME_SLICE", 1e6
-    )  # each consumer waits when the message arrives
+    # Each consumer waits when the message arrives.
+    monkeypatch.setattr("hedgerow._watches.async_watch._TIME_SLICE", 1e6)
     asyncio.run(main())
 
 

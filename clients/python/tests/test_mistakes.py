@@ -134,9 +134,8 @@ REFUSED_CALLS: list[Callable[[hedgerow.Cluster], object]] = [
 
 
 def test_an_address_without_a_node_is_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        "hedgerow._transport.calls._MIN_RETRY", 10
-    )  # after a stall, a shorter last attempt would time out
+    # After a stall, a shorter last attempt would time out.
+    monkeypatch.setattr("hedgerow._transport.calls._MIN_RETRY", 10)
     with hedgerow.connect(f"http://127.0.0.1:{free_port()}", timeout=12) as cluster, ThreadPoolExecutor(8) as pool:
         for call in [pool.submit(call, cluster) for call in FIRST_CALLS]:
             with raises("unavailable", "hedgerow dev"):

@@ -21,7 +21,12 @@ function isSigned(request, body) {
   const text = [method, url, ...lines, sha256(body).toString("hex")].join("\n");
   const expected = sha256(`v1=${createHmac("sha256", key).update(text).digest("hex")}`);
   const isRecent = Math.abs(Date.now() / 1000 - Number(headers["hedgerow-timestamp"])) <= 300;
-  return isRecent && signatures.split(",").some((one) => timingSafeEqual(sha256(one), expected));
+  return (
+    isRecent &&
+    String(signatures)
+      .split(",")
+      .some((one) => timingSafeEqual(sha256(one), expected))
+  );
 }
 
 createServer(async (request, response) => {

@@ -35,10 +35,10 @@ export interface ClientOptions {
   readonly fetch?: Fetch | undefined;
   /**
    * Whether concurrent reads, writes and calls of locks may share a request, which is faster. With `connect` and `attach`,
-   * watches, mirrors and subscriptions then share one stream. Default: true, but false with `interceptors` or `fetch`.
-   * With true these see a batch or a feed in place of its calls, so give a caller's own credentials by `token`.
+   * watches, mirrors and subscriptions then share one stream. Default true. With `interceptors` or `fetch`, only "always"
+   * shares. These then see a batch or a feed in place of its calls, so give a caller's own credentials by `token`.
    */
-  readonly shareRequests?: boolean | undefined;
+  readonly shareRequests?: boolean | "always" | undefined;
 }
 
 export type CheckedClientOptions = Readonly<ReturnType<typeof checkClientOptions>>;
@@ -51,7 +51,7 @@ export function checkClientOptions(options: ClientOptions) {
     throw usageError("addresses is empty: give the URL of a node's HTTP listener");
   if (!(timeoutMs > 0)) throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
   if (retries !== null && !(retries >= 0)) throw usageError(`retries ${retries}: give 0 or more`);
-  const { interceptors = [] } = options;
+  const { interceptors = [], shareRequests = true } = options;
   const ownFetch: Fetch = (url, init) => platformFetch(url, { ...init, ...(tls && { tls }) });
   return {
     urls,
@@ -62,7 +62,8 @@ export function checkClientOptions(options: ClientOptions) {
     graceMs,
     interceptors,
     shareRequests:
-      options.shareRequests ?? (interceptors.length === 0 && options.fetch === undefined),
+      shareRequests === "always" ||
+      (shareRequests && interceptors.length === 0 && options.fetch === undefined),
     http: fetchClient(options.fetch ?? ownFetch),
     /** Headers of each request. */
     headers: async () => headersWith(await authorizationOf(token)),

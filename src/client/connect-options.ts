@@ -100,7 +100,10 @@ const OPTIONS: Readonly<Record<Exclude<keyof ConnectOptions, "addresses">, Optio
   closeOnSignal: BOOLEAN_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: CALLBACK_RULE,
-  shareRequests: BOOLEAN_RULE,
+  shareRequests: [
+    'true, false or "always"',
+    (given) => typeof given === "boolean" || given === "always",
+  ],
 };
 
 const TLS_OPTIONS: Readonly<Record<keyof ConnectTls, OptionRule>> = {

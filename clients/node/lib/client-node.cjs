@@ -1107,7 +1107,10 @@ var OPTIONS = {
   closeOnSignal: BOOLEAN_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: CALLBACK_RULE,
-  shareRequests: BOOLEAN_RULE
+  shareRequests: [
+    'true, false or "always"',
+    (given) => typeof given === "boolean" || given === "always"
+  ]
 };
 var TLS_OPTIONS = {
   ca: PEM,
@@ -1551,7 +1554,7 @@ function checkClientOptions(options) {
     throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
   if (retries !== null && !(retries >= 0))
     throw usageError(`retries ${retries}: give 0 or more`);
-  const { interceptors = [] } = options;
+  const { interceptors = [], shareRequests = true } = options;
   const ownFetch = (url, init) => platformFetch(url, { ...init, ...tls && { tls } });
   return {
     urls,
@@ -1560,7 +1563,7 @@ function checkClientOptions(options) {
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
     interceptors,
-    shareRequests: options.shareRequests ?? (interceptors.length === 0 && options.fetch === undefined),
+    shareRequests: shareRequests === "always" || shareRequests && interceptors.length === 0 && options.fetch === undefined,
     http: fetchClient(options.fetch ?? ownFetch),
     headers: async () => headersWith(await authorizationOf(token)),
     authorization: () => authorizationOf(token)

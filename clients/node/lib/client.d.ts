@@ -7498,10 +7498,10 @@ interface ClientOptions {
     readonly fetch?: Fetch | undefined;
     /**
      * Whether concurrent reads, writes and calls of locks may share a request, which is faster. With `connect` and `attach`,
-     * watches, mirrors and subscriptions then share one stream. Default: true, but false with `interceptors` or `fetch`.
-     * With true these see a batch or a feed in place of its calls, so give a caller's own credentials by `token`.
+     * watches, mirrors and subscriptions then share one stream. Default true. With `interceptors` or `fetch`, only "always"
+     * shares. These then see a batch or a feed in place of its calls, so give a caller's own credentials by `token`.
      */
-    readonly shareRequests?: boolean | undefined;
+    readonly shareRequests?: boolean | "always" | undefined;
 }
 
 interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token" | "shareRequests"> {

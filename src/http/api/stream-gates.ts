@@ -5,7 +5,7 @@ export const MAX_ATTACHMENT_STREAMS = 1_024;
 
 const LIMIT_FIX = "end one, or raise maxStreams (--max-streams)";
 /** For the streams that a feed can replace. */
-const FEED_FIX = `${LIMIT_FIX}, or share one stream by the client's option shareRequests (Go: ShareRequests, Python: share_requests), which is off by default with your own transport or interceptors`;
+const FEED_FIX = `${LIMIT_FIX}, or share one stream by the client's option shareRequests: 'always' (Go: ShareRequests, Python: share_requests), which is off by default with your own transport or interceptors`;
 
 /** The gate of each streaming method. Each kind of work has its own, so watches cannot keep out an attached process. */
 export function streamGates(maxStreams: number) {

@@ -144,6 +144,7 @@ test("interceptors and a user's fetch see each call, and shareRequests turns sha
   };
   for (const options of [
     { interceptors: [interceptor] },
+    { interceptors: [interceptor], shareRequests: true },
     { fetch: ownFetch },
     { shareRequests: false },
   ]) {
@@ -151,11 +152,11 @@ test("interceptors and a user's fetch see each call, and shareRequests turns sha
     await atOnce((i) => cluster.get(key(i)));
     expect(proxy.alone("Get")).toBe(CALLS);
   }
-  expect(seen.filter((url) => url.endsWith("/Get"))).toHaveLength(2 * CALLS);
+  expect(seen.filter((url) => url.endsWith("/Get"))).toHaveLength(3 * CALLS);
 });
 
 test.each(["interceptors", "fetch"] as const)(
-  "with shareRequests beside %s, calls and watches share requests, which all pass through it",
+  "with shareRequests always beside %s, calls and watches share requests, which all pass through it",
   async (option) => {
     const seen: string[] = [];
     const note = (url: string) => seen.push(url.slice(url.lastIndexOf("/") + 1));
@@ -168,7 +169,7 @@ test.each(["interceptors", "fetch"] as const)(
       return fetch(url, init);
     };
     const observer = option === "fetch" ? { fetch: ownFetch } : { interceptors: [interceptor] };
-    const { cluster, proxy, key } = await scene({ ...observer, shareRequests: true });
+    const { cluster, proxy, key } = await scene({ ...observer, shareRequests: "always" });
     seen.length = 0; // the scene has made a put
     await atOnce((i) => cluster.put(key(i), `${i}`));
     const outcomes = await atOnce((i) => outcomeOf(cluster.put(key(i), "", { ifVersion: "" })));

@@ -72,12 +72,11 @@ export function newMessage(
   };
 }
 
-/** Below the 50 ms after which a listener ends a client's call, and below the share that clients wait. */
-const REPLY_GRACE = { share: 0.1, maxMs: 40 };
+export const REPLY_MARGIN = { share: 0.1, maxMs: 40 };
 
-/** Milliseconds for which a sender waits past its timeout. Only the handler's node knows what took the time. */
-export function replyGraceMs(timeoutMs: number): number {
-  return Math.min(REPLY_GRACE.maxMs, REPLY_GRACE.share * timeoutMs);
+/** The end of a timeout that is left for the response. Only the handler's node knows what took the time. */
+export function replyMarginMs(timeoutMs: number): number {
+  return Math.min(REPLY_MARGIN.maxMs, REPLY_MARGIN.share * timeoutMs);
 }
 
 /** Runs the application's handler for one kind of messages. If it throws or hangs, only its sender gets an error. */

@@ -15,7 +15,7 @@ import {
   type Message,
   messageBytes,
   newMessage,
-  replyGraceMs,
+  replyMarginMs,
 } from "./handler-runner.ts";
 
 /** Default timeout of a broadcast, and minimum default timeout of `sendToLeader`, in milliseconds. */
@@ -146,12 +146,13 @@ export class Messaging {
   async #sendTo(message: Message, operation: Operation, repeats: number): Promise<Uint8Array> {
     using _ = operation;
     const rules = { repeats, attemptTimeoutMs: Infinity };
-    const graceMs = replyGraceMs(operation.timeoutMs);
     let attempt = 0;
     return await callLeader(operation, this.options, rules, async ({ address }, call) => {
       const sent = { ...this.#messageFor(address, message), attempt: ++attempt };
+      // With retries, an early timeout would start the handler again for the last milliseconds.
+      const marginMs = repeats === 0 ? replyMarginMs(call.timeoutMs) : 0;
       return this.#reply(
-        await callNode(this.options, address, deliver, sent, { ...call, graceMs }),
+        await callNode(this.options, address, deliver, sent, { ...call, marginMs }),
       );
     });
   }

@@ -66,9 +66,9 @@ export class Call implements Expiring {
     /** Name of the call in errors. */
     private readonly name = target.desc.name,
     /** See PeerCallOptions. */
-    private readonly graceMs = 0,
+    private readonly marginMs = 0,
   ) {
-    this.deadline = callee.clock.now() + timeoutMs + graceMs;
+    this.deadline = callee.clock.now() + timeoutMs;
     target.traffic.started++;
     target.traffic.requestBytes += request.length;
     this.#unfollow = signal && onAbort(signal, () => this.#end(canceledError(this.#what, signal)));
@@ -76,11 +76,11 @@ export class Call implements Expiring {
 
   /** Whole milliseconds that the other node has. At least 1, since some servers read 0 as no timeout. */
   get remainingMs(): number {
-    return Math.max(1, Math.ceil(this.deadline - this.graceMs - this.callee.clock.now()));
+    return Math.max(1, Math.ceil(this.deadline - this.marginMs - this.callee.clock.now()));
   }
 
   get elapsedMs(): number {
-    return this.callee.clock.now() - (this.deadline - this.graceMs - this.timeoutMs);
+    return this.callee.clock.now() - (this.deadline - this.timeoutMs);
   }
 
   /** `check` may throw for the decoded reply. */

@@ -101,7 +101,7 @@ export class PeerClients implements Peers {
     to: Address,
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
-    { timeoutMs: wanted, signal, what = method.name, graceMs }: PeerCallOptions = {},
+    { timeoutMs: wanted, signal, what = method.name, marginMs }: PeerCallOptions = {},
   ): Promise<MessageShape<O>> {
     return new Promise((resolve, reject) => {
       const target = this.#targets.get(method) ?? this.#addTarget(method);
@@ -109,7 +109,9 @@ export class PeerClients implements Peers {
       if (signal?.aborted) throw canceledError(`${what} to ${to}`, signal);
       const timeoutMs = Math.min(wanted ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS);
       const message = encodeRequest(method.input, request, this.#context.maxCallBytes);
-      peer.send(new Call(peer, target, message, timeoutMs, signal, resolve, reject, what, graceMs));
+      peer.send(
+        new Call(peer, target, message, timeoutMs, signal, resolve, reject, what, marginMs),
+      );
     });
   }
 

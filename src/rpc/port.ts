@@ -15,8 +15,8 @@ export type Address = string;
 export interface PeerCallOptions extends CallOptions {
   /** Name of the user's call in errors, as in "send". Default: the method's name. */
   readonly what?: string | undefined;
-  /** Milliseconds for which a unary call waits past its timeout for the other node's own error. Default 0. */
-  readonly graceMs?: number | undefined;
+  /** Milliseconds by which the other node's timeout of a unary call is shorter, so its error arrives in time. Default 0. */
+  readonly marginMs?: number | undefined;
 }
 
 /**

@@ -107,7 +107,7 @@ export class Network {
             const canceled = new HedgerowError("canceled", `${name}: canceled by the caller`);
             end(() => reject(given instanceof HedgerowError ? given : canceled));
           };
-          const timer = machine.schedule(timeoutMs + (options.graceMs ?? 0), () =>
+          const timer = machine.schedule(timeoutMs, () =>
             end(() => reject(new HedgerowError("timeout", `${name}: no reply from ${to}`))),
           );
           options.signal?.addEventListener("abort", abort, { once: true });
@@ -117,7 +117,7 @@ export class Network {
             this.#travel(self, to, name, () => {
               // A proxy repeats a request only before it has a response.
               if (again && answered) return;
-              this.#serve(to, name, bytes, timeoutMs, {
+              this.#serve(to, name, bytes, timeoutMs - (options.marginMs ?? 0), {
                 reply: (reply) => {
                   answered = true;
                   this.#travel(to, self, `${name} reply`, () =>

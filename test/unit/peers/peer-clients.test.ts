@@ -265,9 +265,9 @@ test.each([deliver, announce])(
   },
 );
 
-test("a call with a grace gets the error with which the other node ends it at its timeout", async () => {
+test("a call with a margin gets the error with which the other node ends it at its timeout", async () => {
   const { clients, address } = pair({ routes: [deliverRoute(() => new Promise(() => {}))] });
-  const call = clients.unary(address, deliver, {}, { timeoutMs: 100, graceMs: 60_000 });
+  const call = clients.unary(address, deliver, {}, { timeoutMs: 60_100, marginMs: 60_000 });
   const message = expect.stringMatching(/not done within \d{1,3} ms/);
   expect(await failureOf(call)).toMatchObject({ code: "timeout", message });
 });

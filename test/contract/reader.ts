@@ -5,6 +5,7 @@ import { dueRows } from "../../src/keys/expiry/due-rows.ts";
 import { LogReader } from "../../src/keys/read/log-reader.ts";
 import { type Mark, withMark } from "../../src/keys/marks.ts";
 import type { StoredLogOptions } from "../../src/keys/options.ts";
+import { Promotions } from "../../src/keys/promotions.ts";
 import { StatePrefixes } from "../../src/keys/state-prefixes/state-prefixes.ts";
 import type { WatchBatch } from "../../src/api/watches.ts";
 import { NO_LEADERSHIP } from "../../src/node/no-store.ts";
@@ -42,7 +43,8 @@ function openReader(store: LogStore, shutdown: AbortSignal): LogReader {
     settings: { read: async () => null, change: async () => null },
   };
   const statePrefixes = new StatePrefixes(options as StoredLogOptions);
-  return new LogReader({ ...options, statePrefixes } as StoredLogOptions);
+  const promotions = new Promotions(store, options as StoredLogOptions);
+  return new LogReader({ ...options, statePrefixes, promotions } as StoredLogOptions);
 }
 
 /** The ways in which users read the log, on each store. Scenarios test what needs time or faults. */

@@ -20,7 +20,12 @@ test("a scan goes on after an empty page, and each page gets the options", async
   const cluster = pagesOf(["a", "b"], [], ["c"]);
   expect(await Array.fromAsync(scanKeys(cluster, "p", { timeoutMs: 5 }))).toEqual(["a", "b", "c"]);
   expect(cluster.requests).toEqual(
-    [undefined, "1", "2"].map((pageToken) => ({ prefix: "p", timeoutMs: 5, pageToken })),
+    [undefined, "1", "2"].map((pageToken) => ({
+      prefix: "p",
+      timeoutMs: 5,
+      pageToken,
+      signal: expect.any(AbortSignal),
+    })),
   );
 });
 

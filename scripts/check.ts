@@ -1,7 +1,7 @@
 // Checks a change: `bun run check [STEP...]`. All steps run even if one fails. The exit code is then 1.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { root } from "./bun.ts";
 import { type Generator, GENERATORS, missingProgram } from "./generators.ts";
 import { TEST_TIMEOUT_FLAGS } from "./runner/part.ts";
@@ -59,8 +59,11 @@ async function checkPython(): Promise<Outcome> {
     await run([...PYTHON_TOOL, "ruff", "check", ...paths]),
     await run([...PYTHON_TOOL, "mypy", "src", "tests"]),
   ];
+  // test/repo/docs/frameworks/checkers.test.ts checks the programs for frameworks, with their packages.
+  const sources = programs.filter(
+    (path) => !/^(test|examples\/frameworks)\//.test(relative(root, path)),
+  );
   // By folder, since programs of different folders have the same names.
-  const sources = programs.filter((path) => !path.startsWith(join(root, "test")));
   for (const files of Map.groupBy(sources, (path) => dirname(path)).values())
     outcomes.push(await run([...PYTHON_TOOL, "mypy", ...files]));
   return combine(outcomes);

@@ -7,8 +7,23 @@ function inFolder(folder: string, ...names: string[]): string[] {
   return names.map((name) => `test/${folder}/${name}.test.ts`);
 }
 
+/** The slowest files that need no server. Without them the quick tests take about two minutes. */
+const SLOW_UNITS = [
+  ...inFolder("unit/http", "carried-through", "key-calls", "limits"),
+  ...inFolder("unit", "client/claim-ends", "keys/lifetimes", "sidecar/slow-service"),
+  ...inFolder("unit/cli", "{dev,shards,client-commands,access,hold,tracing}"),
+  ...inFolder("unit/cli", "{stop-while-starting,schema,serve,doctor}", "transfer/{export,import}"),
+  ...inFolder("unit/peers", "streams", "peer-clients", "link/credit"),
+  ...inFolder("unit/node", "{signals,route-health,route-keys,route,one-database,reload,start-log}"),
+  ...inFolder("unit/router", "rules", "transparency", "buffers", "crash", "moves", "connections"),
+  ...inFolder("unit/spill", "remote", "memory", "packing"),
+  ...inFolder("unit", "hashing/allocations", "store/processes"),
+  "test/repo/bench/run.test.ts",
+];
+
 /** Tests that need a server, the binary or the git history, or take long. All others are quick. */
 const NOT_QUICK = [
+  ...SLOW_UNITS,
   "test/**/{emulator,long,postgres,slow}/",
   "test/{client-rules,fuzz,interop,pods,process,release}/",
   "test/repo/{docs,package}/",
@@ -154,6 +169,7 @@ const BROWSERS = "test/process/browser/*.test.ts";
 
 /** The parts of the gate that follow the checks and the quick tests. */
 export const GATE = {
+  units: { files: SLOW_UNITS, lanes: 4, needs: QUICK_NEEDS },
   simulations: { files: [...SIMULATIONS, FUZZING], lanes: 3, needs: ["binaries"] },
   trials: { files: TRIALS, lanes: 2, needs: CLIENT_NEEDS },
   browsers: {

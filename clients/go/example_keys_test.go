@@ -22,7 +22,7 @@ func ExampleClient_Put() {
 		case errors.Is(err, hedgerow.ErrConflict):
 			fmt.Println(user, "is too late")
 		case err != nil:
-			log.Fatal(err)
+			log.Panic(err)
 		default:
 			fmt.Println(user, "has the seat")
 		}
@@ -37,11 +37,11 @@ func ExampleClient_Get() {
 	defer cluster.Close()
 
 	if _, err := cluster.Put(ctx, "theme", "dark"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	entry, found, err := cluster.Get(ctx, "theme")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(entry.Value, found)
 	// Output:
@@ -53,14 +53,14 @@ func ExampleClient_Delete() {
 	defer cluster.Close()
 
 	if _, err := cluster.Put(ctx, "draft", "text"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	if _, err := cluster.Delete(ctx, "draft"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	_, found, err := cluster.Get(ctx, "draft")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(found)
 	// Output:
@@ -79,7 +79,7 @@ func ExampleClient_Update() {
 		return strconv.Itoa(visits + 1), err
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(updated.Value)
 	// Output:
@@ -92,7 +92,7 @@ func ExampleClient_Transact() {
 
 	open, err := cluster.Put(ctx, "open/7", "tea")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	_, err = cluster.Transact(ctx, hedgerow.Txn{
 		If:     map[string]string{"open/7": open.Version},
@@ -100,7 +100,7 @@ func ExampleClient_Transact() {
 		Delete: []string{"open/7"},
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println("moved")
 	// Output:
@@ -112,11 +112,11 @@ func ExampleClient_List() {
 	defer cluster.Close()
 
 	if _, err := cluster.Put(ctx, "plans/free", "0"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for entry, err := range cluster.List(ctx, "plans/") {
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		fmt.Println(entry.Key, entry.Value)
 	}
@@ -129,11 +129,11 @@ func ExampleClient_Mirror() {
 	defer cluster.Close()
 
 	if _, err := cluster.Put(ctx, "features/dark", "on"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	features, err := cluster.Mirror(ctx, "features/")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer features.Close()
 	dark, _ := features.Get("features/dark") // reads this process's memory
@@ -147,11 +147,11 @@ func ExampleClient_WatchInitial() {
 	defer cluster.Close()
 
 	if _, err := cluster.Put(ctx, "uploads/7", "done"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for entry, err := range cluster.WatchInitial(ctx, "uploads/7") {
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		fmt.Println(entry.Value) // the current value, and then each change
 		if entry.Value == "done" {
@@ -170,7 +170,7 @@ func ExampleClient_Watch() {
 	defer cluster.Close()
 	for entry, err := range cluster.Watch(context.Background(), "theme") {
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		fmt.Println("changed to", entry.Value)
 	}
@@ -184,7 +184,7 @@ func ExampleClient_WatchPrefix() {
 	defer cluster.Close()
 	for batch, err := range cluster.WatchPrefix(context.Background(), "orders/", "") {
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		fmt.Println(len(batch.Entries), "entries; resume at", batch.Cursor)
 	}

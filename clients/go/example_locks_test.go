@@ -24,7 +24,7 @@ func ExampleClient_WithLock() {
 		return err
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	// Output:
 	// holding invoices
@@ -36,7 +36,7 @@ func ExampleClient_Lock() {
 
 	held, err := cluster.Lock(ctx, "migration", hedgerow.Lease(time.Minute))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer held.Release()
 	fmt.Println("holding", held.Name) // work with held.Context(), which ends if the lock is lost
@@ -53,7 +53,7 @@ func ExampleClient_TryLock() {
 		return // another process cleans up
 	}
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer held.Release()
 	fmt.Println("cleaning up")
@@ -88,7 +88,7 @@ func ExampleSemaphore_WithPermit() {
 		return nil
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	// Output:
 	// one of at most three exports

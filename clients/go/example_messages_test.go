@@ -51,7 +51,7 @@ func ExampleClient_Send() {
 	defer cluster.Close()
 	reply, err := cluster.Send(context.Background(), []byte("Ada"))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Printf("the leader replies %s\n", reply)
 }
@@ -64,7 +64,7 @@ func ExampleClient_SendToOwner() {
 	defer cluster.Close()
 	reply, err := cluster.SendToOwner(context.Background(), "games/7", []byte("x"))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Printf("the owner replies %s\n", reply)
 }
@@ -77,7 +77,7 @@ func ExampleClient_Broadcast() {
 	defer cluster.Close()
 	replies, err := cluster.Broadcast(context.Background(), []byte("drop user-1"))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for _, reply := range replies {
 		if reply.Err != nil {

@@ -1,3 +1,4 @@
+// Writes a key under a lock, and prints it. In a pod it takes the address and the token from the environment.
 import { connect } from "hedgerow-client";
 
 const { HEDGEROW_SERVER = "http://127.0.0.1:9090", HEDGEROW_TOKEN } = process.env;

@@ -10,6 +10,7 @@ const node = await Hedgerow.start({
     listen: ":9090",
     tokenFile: process.env.HEDGEROW_CLIENT_TOKEN_FILE,
     hosts: process.env.HEDGEROW_HTTP_HOSTS,
+    shutdownDelayMs: 6_000, // lets clients move to other pods
   },
 });
 

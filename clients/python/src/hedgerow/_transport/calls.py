@@ -248,11 +248,13 @@ class Calls:
 
     def _hedged_attempt(self, call: _Call[Request, Response]) -> Awaitable[Response]:
         """With one address a hedge leaves when a client with several would call the next."""
-        attempt = self.attempt(call.method, call.request, self._next_timeout(call))
+        timeout = self._next_timeout(call)
         lacks_hedges = call.idempotency == "at_most_once" or isinstance(call.request, (_NEVER_HEDGED, _ORDER_DEPENDENT))
         if len(self._connections) > 1 or lacks_hedges:
-            return attempt
-        return self._hedged.get().run(attempt, lambda: self._send_hedge(call), call.next_hedge_time)
+            return self.attempt(call.method, call.request, timeout)
+        return self._hedged.get().run(
+            self.attempt(call.method, call.request, timeout), lambda: self._send_hedge(call), call.next_hedge_time
+        )
 
     async def _send_hedge(self, call: _Call[Request, Response]) -> Response:
         if now() >= call.deadline:  # the process was blocked

@@ -63,7 +63,7 @@ const FROM_REPLY = [
 
 /** Changes after which a resumed stream starts at the newest state, of a key and of a prefix, and has no gap. */
 const RESUMING_WRONGLY = [
-  [/fromId: (\w+)\.after,/, "fromId: $1.isAfterSeenVersion ? undefined : $1.after,"],
+  [/fromId: (\w+)\.fromId,/, "fromId: $1.isAfterSeenVersion ? undefined : $1.fromId,"],
   [/cursor: \w+\?\.cursor \?\? (\w+),/, "cursor: $1,"],
   [/(\{ \.\.\.response\d*), gap: (true|!0) \}/, "$1 }"],
 ] as const;

@@ -25,7 +25,7 @@ export function attachMetrics(measured: MeasuredAttachments): Family[] {
     counter hedgerow_attachments_expired_total ${expiredAttachments}
       Attachments whose process stopped renewing without detaching.
     counter hedgerow_grants_expired_total ${by("kind", expiredGrants)}
-      Grants of the leadership (leader) or a shard that ended by time, without the process's confirmation.
+      How often an attached process's leadership (leader) or shard expired before the process released it.
     counter hedgerow_handler_failures_total ${by("kind", handlerFailures)}
       Messages whose handler failed in an attached process while its sender waited: send, key or broadcast.`;
 }

@@ -64,18 +64,18 @@ export function memberSideMetrics(measured: MeasuredNode): Family[] {
       gauge hedgerow_build_info ${build} 1; its labels have the versions of Hedgerow and Bun.`,
     ...memberMetrics(gossip, observers, label),
     ...metrics`
-      gauge hedgerow_spill_stores ${size} Spill stores of this node.
+      gauge hedgerow_spill_stores ${size} Open spill stores that this node created.
       gauge hedgerow_spill_used_bytes ${used}
         Bytes that spill stores use on this node, those of other nodes included.
       gauge hedgerow_spill_limit_bytes ${limit} Maximum bytes that spill stores can use on this node.
       counter hedgerow_spill_refusals_total ${host.capacity.refusals}
-        Segments of other nodes that this node refused because it had no space.`,
+        Batches of other nodes' records that this node refused because it had no space.`,
     ...topicMetrics(topics),
     ...metrics`
       gauge hedgerow_feeds ${feeds.open} Open feeds: streams that carry a client's watches, mirrors and subscriptions.
       gauge hedgerow_feed_items ${feeds.items} Watches, mirrors and subscriptions in these feeds.
       counter hedgerow_feed_refusals_total ${feeds.refusals}
-        Items that this node refused, since their client or the node had too many.`,
+        Feed items that this node refused, since their client or the node had too many.`,
     ...clientMemoryMetrics(measured.clientMemory),
   ];
 }
@@ -122,13 +122,13 @@ export function memberMetrics(gossip: Gossip, observers: Observers, label: strin
     gauge hedgerow_cluster_node_info ${info} 1; its labels have this node's cluster, name and state.
     gauge hedgerow_cluster_node_peers ${peers}
       Members that this node knows, itself included, by state.
-    gauge hedgerow_cluster_node_gossip_alive_peers ${alive} Members that nobody suspects, this node included.
+    gauge hedgerow_cluster_node_gossip_alive_peers ${alive} Members that this node does not list as suspect, itself included.
     gauge hedgerow_cluster_node_gossip_suspect_peers ${members.length - alive}
       Members that did not answer, and are removed unless they answer soon.
     gauge hedgerow_cluster_node_gossip_gone_peers ${gauges.goneSize}
       Former members that this node remembers, to ignore old messages about them.
     gauge hedgerow_cluster_node_incarnation ${self.incarnation}
-      Number of this start of the node: milliseconds since the epoch, or more.
+      Id of this run of the node: at least its start time, in milliseconds since the epoch.
     gauge hedgerow_cluster_node_lamport_time ${self.version}
       Logical time since the start: grows with each announcement by this node about itself.
     gauge hedgerow_cluster_node_update_observers ${observers.size} Observers of membership changes.
@@ -138,7 +138,7 @@ export function memberMetrics(gossip: Gossip, observers: Observers, label: strin
     counter hedgerow_cluster_node_gossip_received_events_total ${by("event", stats.events)}
       Gossip events from other members, by kind.
     counter hedgerow_cluster_node_gossip_probes_total ${by("outcome", stats.probes)}
-      Probes of members: spared by another reply, answered in time, late or through others, unanswered.
+      This node's probes of members: spared (a recent reply sufficed), answered, late (or answered through others), unanswered.
     counter hedgerow_cluster_node_gossip_suspicions_total ${stats.suspicions}
       Members that this node suspected because they did not answer.
     counter hedgerow_cluster_node_gossip_deaths_total ${stats.deaths}
@@ -146,12 +146,12 @@ export function memberMetrics(gossip: Gossip, observers: Observers, label: strin
     counter hedgerow_cluster_node_gossip_refutations_total ${stats.refutations}
       False announcements about this node that it refuted.
     gauge hedgerow_cluster_node_gossip_pending_news ${gauges.queuedUpdates}
-      Members whose news this node still sends to others.
+      Members whose latest change this node still gossips.
     gauge hedgerow_cluster_node_gossip_health_score ${gauges.healthScore}
       How unreliable this node considers its own probes; 0 is healthy.
     counter hedgerow_cluster_node_stalls_total ${stats.stalls.count}
-      How often timers ran late because the event loop was blocked or the process stopped.
-    counter hedgerow_cluster_node_stalled_seconds_total ${stats.stalls.ms / 1e3} Total time by which timers ran late.`;
+      How often a blocked event loop or paused process delayed timers by over gossip.probeTimeoutMs.
+    counter hedgerow_cluster_node_stalled_seconds_total ${stats.stalls.ms / 1e3} Total duration of these stalls.`;
 }
 
 export function storeMetrics(measured: MeasuredStore): Family[] {
@@ -178,14 +178,14 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
       When this node last renewed its lease, seconds since the epoch. Absent while it does not lead.
     counter hedgerow_lease_transitions_total ${by("to", { gained: gains, lost: losses })}
       How often this node became leader (gained) and ceased to be leader (lost).
-    counter hedgerow_lease_renewals_total ${renewals} Renewals of the lease by this node.
-    counter hedgerow_lease_failures_total ${failures} Failed attempts to read, take or renew the lease.
-    counter hedgerow_lease_rounds_total ${iterations} Rounds of the loop that reads and renews the lease.
+    counter hedgerow_lease_renewals_total ${renewals} Successful renewals of the leader's lease by this node.
+    counter hedgerow_lease_failures_total ${failures} Failed attempts to read, take or renew the leader's lease.
+    counter hedgerow_lease_rounds_total ${iterations} Rounds of the loop that reads and renews the leader's lease.
     gauge hedgerow_claims_held ${by("kind", { lock: lock.held, permit: permit.held })}
-      Locks and permits that callers of this node hold.
+      Locks and permits that this node holds and renews. Those that clients renew themselves are not counted.
     gauge hedgerow_claims_awaited ${by("kind", { lock: lock.waiting, permit: permit.waiting })}
-      Locks and permits that callers of this node wait for.
-    gauge hedgerow_watches ${log.stats.watching + sharedWatches} Callers of this node that watch a key or prefix.
+      Callers that wait at this node for a lock or permit.
+    gauge hedgerow_watches ${log.stats.watching + sharedWatches} Open watches of keys and prefixes at this node.
     gauge hedgerow_log_waiting_puts ${log.stats.waiting}
       Writes that wait for this node to commit them: as the leader, as direct writes, or while no leader responds.
     counter hedgerow_log_expired_keys_total ${by("cause", expiredKeys)}
@@ -195,12 +195,12 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
     counter hedgerow_log_deleted_versions_total ${deletedVersions}
       Versions that this node deleted as the leader, after a purge, under a state prefix, or by keepVersions and keepAge.
     gauge hedgerow_log_backlog_seconds ${by("work", backlogSeconds)}
-      How long the leader's oldest unfinished expiry, erasure or cleaning has been due; 0 on other nodes.
+      How long the leader's oldest unfinished expiry, erasure or cleaning (of old versions) has been due; 0 on other nodes.
     gauge hedgerow_shards_held ${held} Shards whose keys this node owns.
     counter hedgerow_shard_transitions_total ${by("to", { gained, lost })}
       How often this node got a shard (gained) and gave one up (lost).
     counter hedgerow_shard_sessions_lost_total ${sessionsLost}
-      How often this node lost all its shards at once: its session ended or was renewed too late.`;
+      How often this node lost all its shards at once: their shared lease ended or was renewed too late.`;
 }
 
 export function taskMetrics(
@@ -237,13 +237,13 @@ export function taskMetrics(
   });
   return metrics`
     counter hedgerow_schedule_runs_total ${runs}
-      Attempts and skipped or given-up times that this node recorded, by outcome.
+      Entries that this node added to the schedule's history, by outcome.
     gauge hedgerow_schedule_last_success_timestamp_seconds ${newest("lastSuccess")}
       When the schedule's job last succeeded on any node, seconds since the epoch; 0: never.
     gauge hedgerow_schedule_last_failure_timestamp_seconds ${newest("lastFailure")}
       When a run last failed or timed out with no retry left, or was given up; 0: never.
     gauge hedgerow_schedule_last_skip_timestamp_seconds ${onLeader((report) => report?.lastSkip)}
-      When a time was last skipped, other than by a pause; 0: none in the last 10 entries. Leader only.
+      When a run was last skipped, other than by a pause; 0: none in the history's last 10 entries. Leader only.
     gauge hedgerow_schedule_paused ${paused} 1 while the schedule is paused, else 0. Leader only.
     gauge hedgerow_schedule_overdue_seconds ${onLeader((report) => report?.overdueMs)}
       How long an attempt has been due while no process runs one. Leader only.
@@ -266,7 +266,7 @@ export function edgeMetrics(
   return [
     ...metrics`
       counter hedgerow_calls_total ${results(calls)}
-        Calls from the application and the http listener, by result: ok or an error code.
+        Calls of clients and of the library at this node, by result.
       histogram hedgerow_call_duration_seconds ${durations(calls)}
         How long these calls took, failed ones included.
       gauge hedgerow_calls_in_flight ${callsInProgress}
@@ -280,13 +280,13 @@ export function edgeMetrics(
 export function batchMetrics(sizes: BatchSizes): Family[] {
   const samples = Object.entries(sizes).map(([kind, value]) => ({ labels: { kind }, value }));
   return metrics`
-    histogram hedgerow_batch_size ${samples} How many calls of clients shared a request: reads, writes or claims.`;
+    histogram hedgerow_batch_size ${samples} Calls in each batch from a client: reads, writes or claims (locks and permits).`;
 }
 
 export function routeMetrics(route: NodeRoute | undefined): Family[] {
   return metrics`
     counter hedgerow_route_requests_total ${by("key", route?.keyCounts ?? { present: 0, absent: 0 })}
-      Requests of clients at the route, with a key (present) and without (absent).
+      Requests of clients at this node's router, with a key (present) and without (absent).
     gauge hedgerow_route_service_up ${route === undefined ? [] : Number(route.isServiceUp)}
       1 while the service behind the route is healthy, else 0. Absent without a route.`;
 }

@@ -50,21 +50,22 @@ function sumOf(traffic: Traffic, methods: readonly DescMethod[]): BothDirections
 /** ckit sends member lists over streams, and other gossip in packets. Here both are calls. */
 function gossipMetrics(packets: BothDirections, streams: BothDirections): Family[] {
   return [
-    ...messageMetrics("hedgerow_cluster_transport", "pings and replies", packets),
-    ...messageMetrics("hedgerow_cluster_transport_stream", "member lists and replies", streams),
+    ...messageMetrics("hedgerow_cluster_transport", "Pings", packets),
+    ...messageMetrics("hedgerow_cluster_transport_stream", "Member lists", streams),
     ...metrics`
       gauge hedgerow_cluster_transport_streams ${streams.inFlight} Exchanges of member lists in progress.`,
   ];
 }
 
-function messageMetrics(prefix: string, what: string, { tx, rx }: BothDirections): Family[] {
+function messageMetrics(prefix: string, requests: string, { tx, rx }: BothDirections): Family[] {
+  const what = `${requests.toLowerCase()} and replies`;
   return metrics`
     counter ${prefix}_rx_packets_total ${rx.count} Received ${what}.
     counter ${prefix}_rx_bytes_total ${rx.bytes} Bytes of received ${what}, without HTTP and TLS.
-    counter ${prefix}_rx_packets_failed_total ${rx.failed} Received ${what} that were refused.
+    counter ${prefix}_rx_packets_failed_total ${rx.failed} ${requests} from other nodes that ended with an error here.
     counter ${prefix}_tx_packets_total ${tx.count} Sent ${what}.
     counter ${prefix}_tx_bytes_total ${tx.bytes} Bytes of sent ${what}, without HTTP and TLS.
-    counter ${prefix}_tx_packets_failed_total ${tx.failed} Sent ${what} that did not arrive.`;
+    counter ${prefix}_tx_packets_failed_total ${tx.failed} ${requests} from this node that got an error or no reply.`;
 }
 
 function callMetrics(traffic: Traffic, methods: readonly DescMethod[]): Family[] {
@@ -76,9 +77,9 @@ function callMetrics(traffic: Traffic, methods: readonly DescMethod[]): Family[]
     counter hedgerow_peer_calls_served_total ${served} Calls from other nodes, without gossip, by method and result.
     gauge hedgerow_peer_calls_in_flight ${inFlight} Calls to and from other nodes in progress, without gossip.
     counter hedgerow_peer_rx_bytes_total ${rx.bytes}
-      Bytes of messages from other nodes, without gossip, HTTP and TLS.
+      Bytes of requests and replies from other nodes, without streams, gossip, HTTP and TLS.
     counter hedgerow_peer_tx_bytes_total ${tx.bytes}
-      Bytes of messages to other nodes, without gossip, HTTP and TLS.
+      Bytes of requests and replies to other nodes, without streams, gossip, HTTP and TLS.
     counter hedgerow_peer_strangers_total ${traffic.foreignRequests}
       Requests that were refused because they came from nodes of another cluster.`;
 }

@@ -28,7 +28,7 @@ export class StepMetrics {
     );
     return metrics`
       counter hedgerow_steps_total ${steps}
-        Steps of keys with a state, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
+        Steps of actors at this node, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
       histogram hedgerow_alarm_delay_seconds ${this.alarmDelays}
         Time from when an alarm was due until its first attempt began on this node.`;
   }

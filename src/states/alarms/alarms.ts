@@ -155,5 +155,5 @@ function alarmMetrics(prefixes: LeaderAlarmCounts["prefixes"]): Family[] {
   );
   return metrics`
     gauge hedgerow_alarms ${samples}
-      Alarms of each state prefix: pending, late (pending, and due for over 10 s) or failed. Leader only.`;
+      Alarms of each state prefix: pending, late (pending, due for over 10 s, and not running) or failed. Leader only.`;
 }

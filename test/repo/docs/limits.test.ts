@@ -83,7 +83,7 @@ test.each<[what: string, numbers: number[]]>([
   ["one `Publish` request", [limits.MAX_PUBLISH_MESSAGES, limits.MAX_PUBLISH_BYTES]],
   ["messages that a node keeps for other nodes", [RING_BYTES, RING_AGE_MS]],
   ["unread messages of a subscription", [MAX_UNREAD_TOPIC_BYTES, queuedBytes()]],
-  ["requests that wait for their predecessors", [MAX_HELD_BYTES, HOLD_MS]],
+  ["`Publish` requests that arrived out of order", [MAX_HELD_BYTES, HOLD_MS]],
   ["wait of a node's first subscription for members", [FIRST_WAIT_MS]],
   ["calls that run at once", [CALL_BOUNDS.running, CALL_BOUNDS.runningBytes]],
   ["calls that wait", [CALL_BOUNDS.waiting, CALL_BOUNDS.waitingBytes]],

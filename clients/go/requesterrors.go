@@ -84,8 +84,16 @@ func (e *endpoint) connectionError(err error) *Error {
 		return newError(ErrUnavailable, err, "%s does not speak TLS: use http, or start the node with --client-tls-cert", e.url)
 	case errors.Is(err, errNoConnection):
 		return newError(ErrUnavailable, err, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
+	case isCutResponse(err):
+		return newError(ErrOutcomeUnknown, nil, "the connection to %s broke during a response: check that the node runs", e.url)
 	}
 	return newError(ErrOutcomeUnknown, nil, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
+}
+
+// isCutResponse reports whether a stream broke between or within its messages. Connect tells that only by its text.
+func isCutResponse(err error) bool {
+	text := err.Error()
+	return strings.Contains(text, "incomplete envelope") || strings.Contains(text, "read enveloped message")
 }
 
 // decodeRefusal returns the error in the body of a node's response, or nil. Connect reads it only for unary calls.

@@ -91,6 +91,6 @@ function checkReachable(
   const isDetected = given === "" || given.startsWith(":");
   if (!isDetected || !isLoopback(host) || findAdapter(store)?.isLocal) return;
   throw usageError(
-    `this machine has no address that other machines can reach: give one, or 127.0.0.1:${port} for nodes on this machine alone`,
+    `this machine has no address that other machines can reach: give one as --peer-addr (address in the library), or 127.0.0.1:${port} for nodes on this machine alone`,
   );
 }

@@ -51,7 +51,9 @@ export function checkCluster(
 function checkReach(asked: string, nodes: readonly NodeReport[]): Finding[] {
   const silent = nodes.filter(({ error }) => error !== "" && error !== "not_supported");
   if (silent.length === 0)
-    return [passed("members", `${nodes.length} node${nodes.length === 1 ? "" : "s"} answer`)];
+    return [
+      passed("members", `${nodes.length} ${nodes.length === 1 ? "node answers" : "nodes answer"}`),
+    ];
   if (silent.length === nodes.length - 1 && silent.length > 1) {
     const problem = `${asked} reaches none of the other ${silent.length} nodes`;
     const fix = "check its network, and the firewalls and network policies for the peer port";

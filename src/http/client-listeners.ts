@@ -106,8 +106,8 @@ export class ClientListeners implements AsyncDisposable {
   }
 
   /** See `Startup.reportStoreWait`. */
-  reportStoreWait(): void {
-    for (const listener of this.all) listener.reportStoreWait();
+  reportStoreWait(hasFailed: boolean): void {
+    for (const listener of this.all) listener.reportStoreWait(hasFailed);
   }
 
   /** Passes the calls of clients to the node. */

@@ -78,8 +78,8 @@ export class HttpListener {
   }
 
   /** See `Startup.reportStoreWait`. */
-  reportStoreWait(): void {
-    this.#startup.reportStoreWait();
+  reportStoreWait(hasFailed: boolean): void {
+    this.#startup.reportStoreWait(hasFailed);
   }
 
   serve(served: Served): void {
@@ -153,6 +153,7 @@ const STORE_WAIT_RETRY_MS = 50;
 export class Startup<Served> {
   #served: Served | null = null;
   #waitsForStore = false;
+  #hasStoreFailed = false;
   readonly #started = Promise.withResolvers<Served>();
   readonly #stopped = new AbortController();
 
@@ -168,9 +169,10 @@ export class Startup<Served> {
     this.#started.resolve(served);
   }
 
-  /** From now on refuses calls at once, since the start may take as long as an outage of the database. */
-  reportStoreWait(): void {
+  /** From now on errors name the database. Once it has failed, calls are refused at once, since an outage may be long. */
+  reportStoreWait(hasFailed: boolean): void {
     this.#waitsForStore = true;
+    this.#hasStoreFailed = hasFailed;
   }
 
   /** Omits the store's own error, since no token or host name is checked before the start. */
@@ -188,7 +190,7 @@ export class Startup<Served> {
 
   /** Waits a short time for the start. Returns `unavailable` or `stopped` if there is no service. */
   async wait(): Promise<Served | HedgerowError> {
-    if (this.#waitsForStore) return this.#served ?? this.notStartedError();
+    if (this.#hasStoreFailed) return this.#served ?? this.notStartedError();
     const { clock } = this;
     using operation = new Operation(clock, "start", {}, WAIT_MS, this.#stopped.signal);
     try {

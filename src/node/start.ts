@@ -35,7 +35,7 @@ import { waitForStore } from "./wait-for-store.ts";
 export interface ClientListener extends AsyncDisposable {
   readonly url: string;
   /** Tells probes and clients that the node waits for its store, until `serve`. */
-  reportStoreWait(): void;
+  reportStoreWait(hasFailed: boolean): void;
   serve(node: HedgerowNode, parts: ClientParts): void;
   /** Asks clients to close their connections, while the node still accepts their calls. */
   askClientsToClose(): Promise<void>;
@@ -62,8 +62,8 @@ export interface NodeParts {
 /** Options that only `hedgerow serve` sets. */
 export type ServeOptions = Pick<NodeConfig, "demoHandlers" | "stepRunner"> &
   Pick<NodeDependencies, "createAttachServer"> & {
-    /** Called after each attempt to start that the store has failed, with `waitForStore`. */
-    readonly onStoreWait?: () => void;
+    /** Called before the first attempt to start, and after each that the store has failed, with `waitForStore`. */
+    readonly onStoreWait?: (hasFailed: boolean) => void;
   };
 
 interface StartOptions extends CheckedOptions, ServeOptions {
@@ -101,7 +101,8 @@ export async function startNode<N extends HedgerowNode>(
   using program = new ProgramHandlers(checked);
   const { handlers } = program;
   const context = { runtime, processNode, starting, isolation, stopNode, handlers };
-  const onStoreWait = checked.onStoreWait ?? (() => http?.reportStoreWait());
+  const onStoreWait =
+    checked.onStoreWait ?? ((hasFailed: boolean) => http?.reportStoreWait(hasFailed));
   const wait = { runtime, logger: checked.logger, starting, onStoreWait };
   let attempts = 0;
   const attempt = () => startParts(checked, { ...context, isRetry: attempts++ > 0 });

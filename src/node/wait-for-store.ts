@@ -14,8 +14,8 @@ interface StoreWait {
   readonly logger: Logger;
   /** Ends the wait with its reason. */
   readonly starting: Operation;
-  /** Called after each attempt that the store has failed. */
-  readonly onStoreWait: () => void;
+  /** Called before the first attempt, and after each that the store has failed. */
+  readonly onStoreWait: (hasFailed: boolean) => void;
 }
 
 /** Retries a node's start while the store fails it. A failed `start` must leave nothing open. */
@@ -24,13 +24,15 @@ export async function waitForStore<T>(
   { runtime: { clock, random }, logger, starting, onStoreWait }: StoreWait,
 ): Promise<T> {
   const warner = new RateLimitedWarner(clock, logger);
+  logger.info("connecting to the database: the node starts when it responds");
+  onStoreWait(false);
   for (let attempt = 0; ; attempt++) {
     try {
       return await start();
     } catch (error) {
       if (!isStoreFailure(error)) throw error;
       starting.check();
-      onStoreWait();
+      onStoreWait(true);
       warner.warn(error.code, "waiting for the database", errorFields(error));
     }
     const pauseMs = backoffMs(random, attempt, PAUSE_MS.first, PAUSE_MS.longest);

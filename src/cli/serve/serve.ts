@@ -144,7 +144,7 @@ async function serve(
     demoHandlers: demoNames,
     createAttachServer,
     stepRunner: sidecar.stepRunner,
-    onStoreWait: () => listeners.reportStoreWait(),
+    onStoreWait: (hasFailed: boolean) => listeners.reportStoreWait(hasFailed),
   };
   const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation, serveOptions);
   const node = await starting.race(start).catch((error: unknown) => {

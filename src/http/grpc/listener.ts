@@ -100,8 +100,8 @@ export class GrpcListener {
   }
 
   /** See `Startup.reportStoreWait`. */
-  reportStoreWait(): void {
-    this.#startup.reportStoreWait();
+  reportStoreWait(hasFailed: boolean): void {
+    this.#startup.reportStoreWait(hasFailed);
   }
 
   serve(served: GrpcServed): void {

@@ -63,6 +63,8 @@ describeWithPostgres("a node that waits for its store", () => {
     await relay.refuse();
     const store = `postgres://postgres@${relay.host}/wait_outage`;
     const { node, url } = await startServe(store, "--attach");
+    await node.waitForOutput(/connecting to the database/);
+    await expectLiveAndUnready(url);
     const [line] = await node.waitForOutput(WAITING);
     expect(line).toContain(relay.host);
     await expectLiveAndUnready(url);

@@ -51,10 +51,11 @@ _MAX_WRITE_ATTEMPT = 15
 _MAX_EXPIRED_WRITES = 3
 """Maximum `expired` errors of one write. It gets a new `valid_until` only if all its attempts had no effect."""
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
-_NEVER_HEDGED = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
+_CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
 """A second acquisition could get a second grant, and renewals overlap by their own rules."""
 _ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest)
 """A hedge could outlast its call, and undo the caller's next change. So a slow attempt ends, and is retried."""
+_NEVER_HEDGED = frozenset((*_CLAIM_REQUESTS, *_ORDER_DEPENDENT))
 MAX_DURATION = 24 * 86_400
 """Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
 CLOSE_POLL = 0.01
@@ -249,7 +250,7 @@ class Calls:
     def _hedged_attempt(self, call: _Call[Request, Response]) -> Awaitable[Response]:
         """With one address a hedge leaves when a client with several would call the next."""
         timeout = self._next_timeout(call)
-        lacks_hedges = call.idempotency == "at_most_once" or isinstance(call.request, (_NEVER_HEDGED, _ORDER_DEPENDENT))
+        lacks_hedges = call.idempotency == "at_most_once" or type(call.request) in _NEVER_HEDGED
         if len(self._connections) > 1 or lacks_hedges:
             return self.attempt(call.method, call.request, timeout)
         return self._hedged.get().run(
@@ -276,7 +277,7 @@ class Calls:
         remaining = max(0.001, call.deadline - now())
         if call.idempotency == "at_most_once":
             return remaining
-        timeout = share_of(remaining) if isinstance(call.request, _ORDER_DEPENDENT) else self.attempt_timeout(remaining)
+        timeout = share_of(remaining) if type(call.request) in _ORDER_DEPENDENT else self.attempt_timeout(remaining)
         return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
 
     def _accept(self, call: _Call[Any, Response], response: Response) -> Response:

@@ -12,7 +12,7 @@ from typing import Any, Generic
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
-from .._runtime.timers import Timer, time_limit
+from .._runtime.timers import Timer
 from .retry_rules import is_transient
 from .service import Response
 
@@ -28,8 +28,8 @@ class _Race(Generic[Response]):
     next_time: Callable[[], float]
     due_at: float
     context: contextvars.Context
-    attempt_scope: time_limit | None
-    """None once the attempt has ended, or a hedge has won."""
+    caller: asyncio.Task[Any] | None
+    """The task that awaits the attempt. None once the attempt has ended, or a hedge has won."""
     hedges: tuple[asyncio.Task[Response], ...] = ()
     winner: asyncio.Task[Response] | None = None
 
@@ -42,9 +42,9 @@ class _Race(Generic[Response]):
     def _on_done(self, hedge: asyncio.Task[Response]) -> None:
         if hedge.cancelled() or (isinstance(error := hedge.exception(), HedgerowError) and is_transient(error)):
             return
-        if self.attempt_scope is not None:
-            self.attempt_scope.expire()
-            self.attempt_scope, self.winner = None, hedge
+        if self.caller is not None:
+            self.caller.cancel()
+            self.caller, self.winner = None, hedge
 
 
 class HedgedAttempts:
@@ -65,19 +65,23 @@ class HedgedAttempts:
 
         `next_time` returns the time of the next hedge, or infinity.
         """
-        scope = time_limit(None)
-        race = _Race(send_hedge, next_time, next_time(), contextvars.copy_context(), scope)
+        # A winner interrupts the caller as `asyncio.timeout` does, whose scope would cost each call several objects.
+        caller = asyncio.current_task()
+        assert caller is not None
+        earlier_cancellations = caller.cancelling()
+        race = _Race(send_hedge, next_time, next_time(), contextvars.copy_context(), caller)
         self._races.add(race)
         self._wake_by(race.due_at)
         try:
-            async with scope:
-                return await attempt
-        except TimeoutError:
-            if race.winner is None:
+            return await attempt
+        except asyncio.CancelledError:
+            if race.winner is None or caller.cancelling() > earlier_cancellations + 1:
                 raise
         finally:
             self._races.discard(race)
-            race.attempt_scope = None
+            race.caller = None
+            if race.winner is not None:
+                caller.uncancel()
             for hedge in race.hedges:
                 hedge.cancel()
         return race.winner.result()

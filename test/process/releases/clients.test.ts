@@ -18,7 +18,7 @@ const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
 /** This Go test gives a node 250 ms to respond. So only a timed run has it, apart from the other tests. */
 const RUNS_ALONE = "TestHeldLockIsTakenUntilReleased";
 /** The Go tests that use only public names, and their helpers. */
-const GO_TESTS = /\/(nodes|keys|claims|lock|attachkit|blockmeter)_test\.go$/;
+const GO_TESTS = /\/(nodes|keys|claims|lock|attachkit|blockmeter|scripted)_test\.go$/;
 
 const PAIRS = RELEASES_WITH_CLIENTS.flatMap((release) => [
   [release.name, "released", "current", release] as const,

@@ -65,7 +65,7 @@ class HedgedAttempts:
 
         `next_time` returns the time of the next hedge, or infinity.
         """
-        # A winner interrupts the caller as `asyncio.timeout` does, whose scope would cost each call several objects.
+        # A winner interrupts the caller as `time_limit` does, whose scope would cost each call several objects.
         caller = asyncio.current_task()
         assert caller is not None
         earlier_cancellations = caller.cancelling()

@@ -9693,8 +9693,12 @@ type StateHandler struct {
 	HandlesAlarm bool `protobuf:"varint,2,opt,name=handles_alarm,json=handlesAlarm,proto3" json:"handles_alarm,omitempty"`
 	// Milliseconds after which an alarm's attempt is canceled, and counts as failed. 0: 30,000.
 	AlarmTimeoutMs uint32 `protobuf:"varint,3,opt,name=alarm_timeout_ms,json=alarmTimeoutMs,proto3" json:"alarm_timeout_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Version of the handler's states. 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
+	Version uint32 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
+	// Maximum alarms of the prefix that run at once in the process. 0: the node's default.
+	MaxConcurrentAlarms uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3" json:"max_concurrent_alarms,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *StateHandler) Reset() {
@@ -9748,6 +9752,20 @@ func (x *StateHandler) GetAlarmTimeoutMs() uint32 {
 	return 0
 }
 
+func (x *StateHandler) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *StateHandler) GetMaxConcurrentAlarms() uint32 {
+	if x != nil {
+		return x.MaxConcurrentAlarms
+	}
+	return 0
+}
+
 type AttachResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Id of the attachment. It has only characters that are valid in a header.
@@ -9767,9 +9785,11 @@ type AttachResponse struct {
 	// Maximum bytes of a message and of a reply.
 	MaxMessageBytes uint32 `protobuf:"varint,8,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
 	// True confirms AttachRequest.state_handlers. An older node ignores them: detach, and own no keys there.
-	RunsSteps     *bool `protobuf:"varint,9,opt,name=runs_steps,json=runsSteps,proto3,oneof" json:"runs_steps,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RunsSteps *bool `protobuf:"varint,9,opt,name=runs_steps,json=runsSteps,proto3,oneof" json:"runs_steps,omitempty"`
+	// True confirms StateHandler.version and max_concurrent_alarms. An older node ignores them: detach if the user set one.
+	ChecksStateVersions *bool `protobuf:"varint,10,opt,name=checks_state_versions,json=checksStateVersions,proto3,oneof" json:"checks_state_versions,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *AttachResponse) Reset() {
@@ -9861,6 +9881,13 @@ func (x *AttachResponse) GetMaxMessageBytes() uint32 {
 func (x *AttachResponse) GetRunsSteps() bool {
 	if x != nil && x.RunsSteps != nil {
 		return *x.RunsSteps
+	}
+	return false
+}
+
+func (x *AttachResponse) GetChecksStateVersions() bool {
+	if x != nil && x.ChecksStateVersions != nil {
+		return *x.ChecksStateVersions
 	}
 	return false
 }
@@ -10575,7 +10602,9 @@ type StepInput struct {
 	// Whether the key's alarm rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
 	IsAlarm bool `protobuf:"varint,3,opt,name=is_alarm,json=isAlarm,proto3" json:"is_alarm,omitempty"`
 	// Time of the key's pending alarm. Absent if there is none, if it has failed, and while it rings.
-	AlarmTime     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=alarm_time,json=alarmTime,proto3" json:"alarm_time,omitempty"`
+	AlarmTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=alarm_time,json=alarmTime,proto3" json:"alarm_time,omitempty"`
+	// Start of the step by the node's clock, in milliseconds since the epoch. An older node omits it: use your own clock.
+	TimeMs        *float64 `protobuf:"fixed64,5,opt,name=time_ms,json=timeMs,proto3,oneof" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10638,6 +10667,13 @@ func (x *StepInput) GetAlarmTime() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *StepInput) GetTimeMs() float64 {
+	if x != nil && x.TimeMs != nil {
+		return *x.TimeMs
+	}
+	return 0
+}
+
 // What a step changes. The node commits all of it before the sender gets the reply.
 type StepChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -10649,7 +10685,10 @@ type StepChange struct {
 	// Removes the alarm. An alarm that rings is removed anyway, unless the step sets a new one.
 	CancelAlarm bool `protobuf:"varint,3,opt,name=cancel_alarm,json=cancelAlarm,proto3" json:"cancel_alarm,omitempty"`
 	// Deletes the state and the alarm. Excludes the other fields.
-	Delete        bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
+	Delete bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
+	// Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`. Set both, since an older
+	// node ignores this field.
+	AlarmAtMs     *float64 `protobuf:"fixed64,5,opt,name=alarm_at_ms,json=alarmAtMs,proto3,oneof" json:"alarm_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10710,6 +10749,13 @@ func (x *StepChange) GetDelete() bool {
 		return x.Delete
 	}
 	return false
+}
+
+func (x *StepChange) GetAlarmAtMs() float64 {
+	if x != nil && x.AlarmAtMs != nil {
+		return *x.AlarmAtMs
+	}
+	return 0
 }
 
 // A handler's refusal of a message.
@@ -12039,11 +12085,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12A\n" +
 	"\x0estate_handlers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\"F\n" +
 	"\rStateHandlers\x125\n" +
-	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"u\n" +
+	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xc3\x01\n" +
 	"\fStateHandler\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n" +
 	"\rhandles_alarm\x18\x02 \x01(\bR\fhandlesAlarm\x12(\n" +
-	"\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\"\xcd\x02\n" +
+	"\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\rR\aversion\x122\n" +
+	"\x15max_concurrent_alarms\x18\x05 \x01(\rR\x13maxConcurrentAlarms\"\xa0\x03\n" +
 	"\x0eAttachResponse\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -12057,8 +12105,11 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x11shard_lock_prefix\x18\a \x01(\tR\x0fshardLockPrefix\x12*\n" +
 	"\x11max_message_bytes\x18\b \x01(\rR\x0fmaxMessageBytes\x12\"\n" +
 	"\n" +
-	"runs_steps\x18\t \x01(\bH\x00R\trunsSteps\x88\x01\x01B\r\n" +
-	"\v_runs_steps\"\x8b\x02\n" +
+	"runs_steps\x18\t \x01(\bH\x00R\trunsSteps\x88\x01\x01\x127\n" +
+	"\x15checks_state_versions\x18\n" +
+	" \x01(\bH\x01R\x13checksStateVersions\x88\x01\x01B\r\n" +
+	"\v_runs_stepsB\x18\n" +
+	"\x16_checks_state_versions\"\x8b\x02\n" +
 	"\x16RenewAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -12127,22 +12178,27 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"tracestate\x18\r \x01(\tR\n" +
 	"tracestate\x12*\n" +
-	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\"\x9e\x01\n" +
+	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\"\xc8\x01\n" +
 	"\tStepInput\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
 	"\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n" +
 	"\bis_alarm\x18\x03 \x01(\bR\aisAlarm\x129\n" +
 	"\n" +
-	"alarm_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\talarmTimeB\b\n" +
-	"\x06_state\"\xa1\x01\n" +
+	"alarm_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n" +
+	"\atime_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01B\b\n" +
+	"\x06_stateB\n" +
+	"\n" +
+	"\b_time_ms\"\xd6\x01\n" +
 	"\n" +
 	"StepChange\x12\x19\n" +
 	"\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n" +
 	"\valarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n" +
 	"\fcancel_alarm\x18\x03 \x01(\bR\vcancelAlarm\x12\x16\n" +
-	"\x06delete\x18\x04 \x01(\bR\x06deleteB\b\n" +
+	"\x06delete\x18\x04 \x01(\bR\x06delete\x12#\n" +
+	"\valarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01B\b\n" +
 	"\x06_stateB\x0e\n" +
-	"\f_alarm_in_ms\"3\n" +
+	"\f_alarm_in_msB\x0e\n" +
+	"\f_alarm_at_ms\"3\n" +
 	"\tRejection\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\"p\n" +

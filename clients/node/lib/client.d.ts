@@ -5704,6 +5704,18 @@ type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
      * @generated from field: uint32 alarm_timeout_ms = 3;
      */
     alarmTimeoutMs: number;
+    /**
+     * Version of the handler's states. 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
+     *
+     * @generated from field: uint32 version = 4;
+     */
+    version: number;
+    /**
+     * Maximum alarms of the prefix that run at once in the process. 0: the node's default.
+     *
+     * @generated from field: uint32 max_concurrent_alarms = 5;
+     */
+    maxConcurrentAlarms: number;
 };
 /**
  * Describes the message hedgerow.v1.StateHandler.
@@ -5768,6 +5780,12 @@ type AttachResponse = Message<"hedgerow.v1.AttachResponse"> & {
      * @generated from field: optional bool runs_steps = 9;
      */
     runsSteps?: boolean | undefined;
+    /**
+     * True confirms StateHandler.version and max_concurrent_alarms. An older node ignores them: detach if the user set one.
+     *
+     * @generated from field: optional bool checks_state_versions = 10;
+     */
+    checksStateVersions?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AttachResponse.
@@ -6165,6 +6183,12 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      * @generated from field: google.protobuf.Timestamp alarm_time = 4;
      */
     alarmTime?: Timestamp | undefined;
+    /**
+     * Start of the step by the node's clock, in milliseconds since the epoch. An older node omits it: use your own clock.
+     *
+     * @generated from field: optional double time_ms = 5;
+     */
+    timeMs?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StepInput.
@@ -6202,6 +6226,13 @@ type StepChange = Message<"hedgerow.v1.StepChange"> & {
      * @generated from field: bool delete = 4;
      */
     delete: boolean;
+    /**
+     * Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`. Set both, since an older
+     * node ignores this field.
+     *
+     * @generated from field: optional double alarm_at_ms = 5;
+     */
+    alarmAtMs?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StepChange.

@@ -40,7 +40,7 @@ export interface ClusterOptions {
   /** Whether the nodes' clocks are up to MAX_DRIFT fast or slow. Default false. */
   readonly drift?: boolean | undefined;
   /** Wraps the nodes' store. Controls remove a guarantee here. */
-  readonly store?: ((store: Store) => Store) | undefined;
+  readonly store?: ((store: Store, address: string) => Store) | undefined;
   /** Whether the database has PostgreSQL's rules. Default false. */
   readonly postgres?: boolean | undefined;
   /** Whether writes name their generations, which makes late ones harmless. Default false. */
@@ -181,7 +181,7 @@ export class SimulatedCluster {
     const { store = (same) => same, clock = (same) => same, observer } = this.options;
     const connected = this.database.connect();
     const link = new StoreLink(
-      store(this.postgres === null ? connected : withOwnAges(connected, clock(machine))),
+      store(this.postgres === null ? connected : withOwnAges(connected, clock(machine)), address),
       address,
       machine,
       scheduler,

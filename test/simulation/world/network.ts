@@ -1,4 +1,10 @@
-import { create, type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  toBinary,
+} from "@bufbuild/protobuf";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Address, PeerRoute, Peers, StreamRoute } from "../../../src/rpc/port.ts";
 import { NO_APPEND_ID } from "../../../src/store/ports.ts";
@@ -25,11 +31,21 @@ export interface NetworkFaults {
   duplication: number;
 }
 
+/** Sees what processes send, whether or not it arrives. */
+export interface NetworkObserver {
+  onCall(from: Address, to: Address, method: DescMethod): void;
+  /** Called for each new connection that carries streams. */
+  onLink(from: Address): void;
+  onLinkWrite(from: Address): void;
+  onClose(address: Address): void;
+}
+
 /** Carries messages between processes, in their real encoding. Delays vary, so messages arrive in any order. */
 export class Network {
   readonly faults: NetworkFaults = { minDelayMs: 0.1, maxDelayMs: 2, loss: 0, duplication: 0 };
   /** Names of the methods whose requests never arrive twice. */
   readonly neverRepeated = new Set<string>();
+  observer: NetworkObserver | null = null;
   readonly #processes = new Map<Address, Process>();
   readonly #cut = new Set<string>();
 
@@ -56,6 +72,7 @@ export class Network {
   /** Removes the listener: calls are refused. */
   close(address: Address): void {
     this.#processes.delete(address);
+    this.observer?.onClose(address);
   }
 
   /** Drops all messages from `from` to `to`, in this direction only. */
@@ -84,6 +101,7 @@ export class Network {
         if (connection === undefined || connection.link.ended) {
           connection = new StreamConnection(this.#wire, { address: self, machine }, to);
           connections.set(to, connection);
+          this.observer?.onLink(self);
         }
         return connection.link.open(kind, opening, input, options);
       },
@@ -112,6 +130,7 @@ export class Network {
           );
           options.signal?.addEventListener("abort", abort, { once: true });
           if (options.signal?.aborted) return abort();
+          this.observer?.onCall(self, to, method);
           let answered = false;
           const deliver = (again: boolean) =>
             this.#travel(self, to, name, () => {
@@ -151,6 +170,7 @@ export class Network {
     delayMs: () => this.prng.between(this.faults.minDelayMs, this.faults.maxDelayMs),
     blocked: (from, to) =>
       from !== to && (this.prng.chance(this.faults.loss) || this.#cut.has(`${from}>${to}`)),
+    onWrite: (from) => this.observer?.onLinkWrite(from),
     listener: (address) => {
       const process = this.#processes.get(address);
       return process?.machine.alive === true ? process : undefined;

@@ -18,6 +18,7 @@ export interface StreamEnd {
 export interface Wire {
   after(ms: number, run: () => void): void;
   delayMs(): number;
+  onWrite(from: Address): void;
   /** Whether data from `from` to `to` is lost now. */
   blocked(from: Address, to: Address): boolean;
   /** The current listener at the address. */
@@ -81,6 +82,7 @@ export class StreamConnection {
       const next = await link.next();
       const bytes = next && copyOf(next);
       if (!machine.alive) return;
+      this.wire.onWrite(from);
       await new Promise<void>((delivered) => {
         const attempt = () => {
           if (this.wire.blocked(from, to)) return this.wire.after(RESENT_MS, attempt);

@@ -213,11 +213,10 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 		}
 		return nil, failure
 	}
-	if len(n.states) > 0 && !settings.GetRunsSteps() {
-		// The node would pass the messages of these keys on without their states. After a failed Detach the attachment, which
-		// has no role yet, expires.
+	if problem := n.states.ignoredBy(settings); problem != "" {
+		// After a failed Detach the attachment, which has no role yet, expires.
 		_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
-		return nil, newError(ErrNotSupported, nil, "%s cannot run the steps of KeyStates: update the node to release 0.6.0 or later", n.endpoints[0].url)
+		return nil, newError(ErrNotSupported, nil, "%s %s", n.endpoints[0].url, problem)
 	}
 	return settings, nil
 }

@@ -19,6 +19,8 @@ const (
 	maxStateBytes = 64 << 10
 	// Maximum of AlarmTimeout: the longest delay of a node's timer.
 	maxAlarmTimeout = math.MaxInt32 * time.Millisecond
+	// Default and maximum of MaxConcurrentAlarms.
+	maxConcurrentAlarms = 192
 )
 
 // KeyStates has the handlers of states, by the prefix of their keys. The nodes need --shards, and --state-prefix for
@@ -54,6 +56,8 @@ type KeyState[T any] struct {
 	OnAlarm func(ctx context.Context, state *T, step *Step) error
 	// Time after which the context of OnAlarm ends, and the attempt has failed. Default: 30 seconds.
 	AlarmTimeout time.Duration
+	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
+	MaxConcurrentAlarms int
 }
 
 // stateHandler is a checked KeyState.
@@ -61,7 +65,9 @@ type stateHandler struct {
 	handlesAlarm bool
 	// 0: the node's default.
 	alarmTimeout time.Duration
-	run          func(context.Context, *pb.Delivery, *AttachedNode) (reply []byte, change *pb.StepChange, err error)
+	// 0: the node's default.
+	maxAlarms uint32
+	run       func(context.Context, *pb.Delivery, *AttachedNode) (reply []byte, change *pb.StepChange, err error)
 }
 
 func (k KeyState[T]) prepare(what string, logger *slog.Logger) (*stateHandler, *Error) {
@@ -72,6 +78,10 @@ func (k KeyState[T]) prepare(what string, logger *slog.Logger) (*stateHandler, *
 		return nil, usageError("%s.AlarmTimeout has no effect without OnAlarm: add one, or drop it", what)
 	case k.AlarmTimeout < 0 || k.AlarmTimeout > maxAlarmTimeout:
 		return nil, usageError("%s.AlarmTimeout is %v: give a positive time of at most 24 days", what, k.AlarmTimeout)
+	case k.OnAlarm == nil && k.MaxConcurrentAlarms != 0:
+		return nil, usageError("%s.MaxConcurrentAlarms has no effect without OnAlarm: add one, or drop it", what)
+	case k.MaxConcurrentAlarms < 0 || k.MaxConcurrentAlarms > maxConcurrentAlarms:
+		return nil, usageError("%s.MaxConcurrentAlarms is %d: give 1 to %d", what, k.MaxConcurrentAlarms, maxConcurrentAlarms)
 	}
 	codec, err := statejson.New(k.Initial)
 	if err == nil {
@@ -81,7 +91,7 @@ func (k KeyState[T]) prepare(what string, logger *slog.Logger) (*stateHandler, *
 		return nil, usageError("%s.Initial %v", what, err)
 	}
 	runner := &stepRunner[T]{handlers: k, codec: codec, logger: logger, lostFields: map[string]bool{}}
-	return &stateHandler{handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, run: runner.run}, nil
+	return &stateHandler{handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms), run: runner.run}, nil
 }
 
 // checkStateSize returns an error that continues a sentence about the state.
@@ -124,9 +134,24 @@ func (handlers stateHandlers) declaration() *pb.StateHandlers {
 	for _, prefix := range slices.Sorted(maps.Keys(handlers)) {
 		h := handlers[prefix]
 		timeoutMs := uint32((h.alarmTimeout + time.Millisecond - 1) / time.Millisecond)
-		declared.Handlers = append(declared.Handlers, &pb.StateHandler{Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs})
+		declared.Handlers = append(declared.Handlers, &pb.StateHandler{
+			Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs, MaxConcurrentAlarms: h.maxAlarms,
+		})
 	}
 	return declared
+}
+
+// ignoredBy continues a sentence about an older node that has ignored a part of the declaration. Otherwise it returns "".
+func (handlers stateHandlers) ignoredBy(node *pb.AttachResponse) string {
+	for _, h := range handlers {
+		switch {
+		case !node.GetRunsSteps(): // it would pass the messages of these keys on without their states
+			return "cannot run the steps of KeyStates: update the node to release 0.6.0 or later"
+		case h.maxAlarms != 0 && !node.GetChecksStateVersions():
+			return "ignores MaxConcurrentAlarms: update the node to release 0.7.0 or later"
+		}
+	}
+	return ""
 }
 
 // run runs the step of a delivery.

@@ -17,8 +17,16 @@ import { StateJson } from "./state-json.ts";
 export const MAX_ALARM_DELAY_MS = 50 * 365 * 86_400_000;
 /** Maximum of `alarmTimeoutMs`: the longest delay of a timer. */
 export const MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
+/** Default and maximum of `maxConcurrentAlarms`. */
+export const MAX_CONCURRENT_ALARMS = 192;
 
-const FIELDS: readonly string[] = ["initial", "onMessage", "onAlarm", "alarmTimeoutMs"];
+const FIELDS: readonly string[] = [
+  "initial",
+  "onMessage",
+  "onAlarm",
+  "alarmTimeoutMs",
+  "maxConcurrentAlarms",
+];
 
 /** The part of a handler's context that a step passes on. `signal` is read only if the handler reads it. */
 export type StepContext = Pick<KeyStep, "key" | "attempt" | "signal">;
@@ -49,6 +57,10 @@ export class KeyStateRunner<Node> implements StepRunner {
 
   alarmTimeoutMs(prefix: string): number | null {
     return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+
+  maxConcurrentAlarms(prefix: string): number | undefined {
+    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
 
   /**
@@ -122,6 +134,7 @@ export function checkedKeyState<Node>(what: string, given: unknown): CheckedKeyS
   const json = new StateJson(`${what}.initial`, initial);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined) return { handlers, json, alarmTimeoutMs: null };
     throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
@@ -134,6 +147,15 @@ export function checkedKeyState<Node>(what: string, given: unknown): CheckedKeyS
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
   return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+}
+
+function checkAlarmLimit<Node>(what: string, handlers: KeyState<object, Node>): void {
+  const { maxConcurrentAlarms: limit, onAlarm } = handlers;
+  if (limit === undefined) return;
+  if (onAlarm === undefined)
+    throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
+    throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
 }
 
 export function noStepHandlerError(prefix: string, missing: "handlers" | "onAlarm"): HedgerowError {

@@ -675,7 +675,14 @@ function quotePath(path) {
 // src/portable/run-step.ts
 var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
-var FIELDS = ["initial", "onMessage", "onAlarm", "alarmTimeoutMs"];
+var MAX_CONCURRENT_ALARMS = 192;
+var FIELDS = [
+  "initial",
+  "onMessage",
+  "onAlarm",
+  "alarmTimeoutMs",
+  "maxConcurrentAlarms"
+];
 
 class KeyStateRunner {
   node;
@@ -689,6 +696,9 @@ class KeyStateRunner {
   }
   alarmTimeoutMs(prefix) {
     return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+  maxConcurrentAlarms(prefix) {
+    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
   async run(request, context) {
     const { prefix, data, state: stored } = request;
@@ -756,6 +766,7 @@ function checkedKeyState(what, given) {
   const json = new StateJson(`${what}.initial`, initial);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
       return { handlers, json, alarmTimeoutMs: null };
@@ -769,6 +780,15 @@ function checkedKeyState(what, given) {
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
   return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+}
+function checkAlarmLimit(what, handlers) {
+  const { maxConcurrentAlarms: limit, onAlarm } = handlers;
+  if (limit === undefined)
+    return;
+  if (onAlarm === undefined)
+    throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
+    throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
 }
 function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
@@ -9031,13 +9051,13 @@ class AttachLoop {
     if (steps === undefined)
       return await calls.attach({ process: process2 }, call);
     const node = await calls.attach({ process: process2, stateHandlers: stateHandlersOf(steps) }, call);
-    if (node.runsSteps === true)
+    const problem = ignoredOptionOf(node, steps);
+    if (problem === null)
       return node;
     await calls.detach({ attachment: node.attachment }, call).catch((error) => {
       logger.debug("an unused attachment is left to expire", errorFields(error));
     });
-    const message = "attach: the node is older than 0.6.0, and runs no keyStates: update the node";
-    throw new HedgerowError("not_supported", message);
+    throw new HedgerowError("not_supported", `attach: ${problem}: update the node`);
   }
   #noNodeError(waitMs) {
     const cause = this.#lastFailure ?? undefined;
@@ -9048,10 +9068,24 @@ class AttachLoop {
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 }
+function ignoredOptionOf(node, steps) {
+  if (node.runsSteps !== true)
+    return "the node is older than 0.6.0, and runs no keyStates";
+  if (node.checksStateVersions === true)
+    return null;
+  if (steps.prefixes.some((prefix) => steps.maxConcurrentAlarms(prefix) !== undefined))
+    return "the node is older than 0.7.0, and ignores maxConcurrentAlarms";
+  return null;
+}
 function stateHandlersOf(steps) {
   const handlers = steps.prefixes.map((prefix) => {
     const timeoutMs = steps.alarmTimeoutMs(prefix);
-    return { prefix, handlesAlarm: timeoutMs !== null, alarmTimeoutMs: timeoutMs ?? 0 };
+    return {
+      prefix,
+      handlesAlarm: timeoutMs !== null,
+      alarmTimeoutMs: timeoutMs ?? 0,
+      maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0
+    };
   });
   return { handlers };
 }

@@ -1374,6 +1374,8 @@ interface KeyState<State extends object, Node = ClusterMember> {
     readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
+    /** Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192. */
+    readonly maxConcurrentAlarms?: number | undefined;
 }
 /**
  * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw

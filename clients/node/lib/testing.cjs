@@ -406,7 +406,14 @@ function quotePath(path) {
 // src/portable/run-step.ts
 var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
-var FIELDS = ["initial", "onMessage", "onAlarm", "alarmTimeoutMs"];
+var MAX_CONCURRENT_ALARMS = 192;
+var FIELDS = [
+  "initial",
+  "onMessage",
+  "onAlarm",
+  "alarmTimeoutMs",
+  "maxConcurrentAlarms"
+];
 
 class KeyStateRunner {
   node;
@@ -420,6 +427,9 @@ class KeyStateRunner {
   }
   alarmTimeoutMs(prefix) {
     return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+  maxConcurrentAlarms(prefix) {
+    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
   async run(request, context) {
     const { prefix, data, state: stored } = request;
@@ -484,6 +494,7 @@ function checkedKeyState(what, given) {
   const json = new StateJson(`${what}.initial`, initial);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
       return { handlers, json, alarmTimeoutMs: null };
@@ -497,6 +508,15 @@ function checkedKeyState(what, given) {
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
   return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+}
+function checkAlarmLimit(what, handlers) {
+  const { maxConcurrentAlarms: limit, onAlarm } = handlers;
+  if (limit === undefined)
+    return;
+  if (onAlarm === undefined)
+    throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
+    throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
 }
 function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;

@@ -119,12 +119,12 @@ export class AttachLoop {
     const call = { timeoutMs: ATTACH_MS, signal };
     if (steps === undefined) return await calls.attach({ process }, call);
     const node = await calls.attach({ process, stateHandlers: stateHandlersOf(steps) }, call);
-    if (node.runsSteps === true) return node;
+    const problem = ignoredOptionOf(node, steps);
+    if (problem === null) return node;
     await calls.detach({ attachment: node.attachment }, call).catch((error: unknown) => {
       logger.debug("an unused attachment is left to expire", errorFields(error));
     });
-    const message = "attach: the node is older than 0.6.0, and runs no keyStates: update the node";
-    throw new HedgerowError("not_supported", message);
+    throw new HedgerowError("not_supported", `attach: ${problem}: update the node`);
   }
 
   #noNodeError(waitMs: number): HedgerowError {
@@ -141,10 +141,24 @@ export class AttachLoop {
   }
 }
 
+/** Says which part of `keyStates` an older node has ignored; null if none. */
+function ignoredOptionOf(node: AttachResponse, steps: MemberSteps): string | null {
+  if (node.runsSteps !== true) return "the node is older than 0.6.0, and runs no keyStates";
+  if (node.checksStateVersions === true) return null;
+  if (steps.prefixes.some((prefix) => steps.maxConcurrentAlarms(prefix) !== undefined))
+    return "the node is older than 0.7.0, and ignores maxConcurrentAlarms";
+  return null;
+}
+
 function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandlersSchema> {
   const handlers = steps.prefixes.map((prefix) => {
     const timeoutMs = steps.alarmTimeoutMs(prefix);
-    return { prefix, handlesAlarm: timeoutMs !== null, alarmTimeoutMs: timeoutMs ?? 0 };
+    return {
+      prefix,
+      handlesAlarm: timeoutMs !== null,
+      alarmTimeoutMs: timeoutMs ?? 0,
+      maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
+    };
   });
   return { handlers };
 }

@@ -26,7 +26,10 @@ import type { HandlerResult } from "./result-sender.ts";
 const MAX_FAILURE_CHARACTERS = 500;
 
 /** The option `keyStates` of `attach`. */
-export type MemberSteps = Pick<KeyStateRunner<unknown>, "prefixes" | "alarmTimeoutMs" | "run">;
+export type MemberSteps = Pick<
+  KeyStateRunner<unknown>,
+  "prefixes" | "alarmTimeoutMs" | "maxConcurrentAlarms" | "run"
+>;
 
 /** The handlers of `attach`, with contexts that lack `node`. */
 export interface MemberHandlers {

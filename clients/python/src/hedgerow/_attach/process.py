@@ -31,7 +31,7 @@ from .owned_notifier import OwnedNotifier
 from .roles import Role, Roles
 from .runners import HandlerRunner
 from .shards import shard_of
-from .step_handlers import StepHandler
+from .step_handlers import StepHandler, ignored_option_of
 from .types import OwnedChange
 
 AttachWait = float | Literal["default", "background"]
@@ -69,6 +69,7 @@ class AttachedProcess:
         self._on_gap = None if on_gap is None else with_blocking_warning("on_gap", on_gap)
         self._roles = Roles(connection.address, handlers, bool(step_handlers), self._renew_soon)
         self._dispatcher = Dispatcher(node, handlers, step_handlers, runner)
+        self._step_handlers = step_handlers.values()
         declarations = [handler.declaration for handler in step_handlers.values()]
         self._state_handlers = pb.StateHandlers(handlers=declarations) if declarations else None
         self._tasks = GrantTasks(self.grant_of, failures)
@@ -283,10 +284,9 @@ class AttachedProcess:
             raise HedgerowError(
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
-        if self._state_handlers is not None and not node.runs_steps:
+        if problem_of_node := ignored_option_of(node, self._step_handlers):
             await self._detach_unused(node)  # before a renewal could offer the node a role
-            problem = f"{self._connection.address} has a release before 0.6.0, which runs no key_states"
-            raise HedgerowError("not_supported", f"{problem}: update the node")
+            raise HedgerowError("not_supported", f"{self._connection.address} {problem_of_node}: update the node")
         self._connection.set_attachment(node.attachment)
         self._tasks.restart_counts()
         self._attachment = Attachment(self._calls, self._connection, node, self)

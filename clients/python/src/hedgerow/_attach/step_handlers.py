@@ -3,7 +3,7 @@
 import inspect
 import itertools
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -40,6 +40,16 @@ def step_handlers_of(key_states: Mapping[str, KeyState[Any, Any]] | None, *, is_
     return {prefix: _step_handler_of(prefix, key_state, is_async) for prefix, key_state in key_states.items()}
 
 
+def ignored_option_of(node: pb.AttachResponse, handlers: Iterable[StepHandler]) -> str | None:
+    """Continues a sentence about an older node that has ignored a part of `key_states`."""
+    for handler in handlers:
+        if not node.runs_steps:
+            return "has a release before 0.6.0, which runs no key_states"
+        if handler.declaration.max_concurrent_alarms and not node.checks_state_versions:
+            return "has a release before 0.7.0, which ignores max_concurrent_alarms"
+    return None
+
+
 def _check_key_state(what: str, key_state: object, is_async: bool) -> None:
     if not isinstance(key_state, KeyState):
         raise TypeError(f"{what} is {type(key_state).__name__}: pass hedgerow.KeyState(Game, on_message=...)")
@@ -56,6 +66,7 @@ def _step_handler_of(prefix: str, key_state: KeyState[Any, Any], is_async: bool)
         prefix=prefix,
         handles_alarm=key_state._on_alarm is not None,
         alarm_timeout_ms=math.ceil((key_state._alarm_timeout or 0) * 1000),
+        max_concurrent_alarms=key_state._max_concurrent_alarms or 0,
     )
     return StepHandler("key_states", lambda delivery, message: run(_request_of(delivery, message)), declaration)
 

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeVar, overload
 
-from .._arguments import Seconds, check_callable, check_optional_callable, seconds_of
+from .._arguments import Seconds, check_callable, check_optional_callable, check_type, seconds_of
 from .._handler_reply import HandlerReply
 from .._runtime.callbacks import is_async
 from .._types import Event
@@ -19,6 +19,7 @@ _Given = TypeVar("_Given")
 
 _MAX_ALARM_TIMEOUT = 2_147_483.647
 """Seconds. The longest delay of a node's timer."""
+_MAX_CONCURRENT_ALARMS = 192
 
 
 class KeyState(Generic[State, Event]):
@@ -43,6 +44,7 @@ class KeyState(Generic[State, Event]):
         on_message: Handles a message of `send_to_owner`, and returns the reply. Raise `Rejected` to refuse the message.
         on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
+        max_concurrent_alarms: Maximum calls of `on_alarm` that run at once in this process, up to the default of 192.
     """
 
     @overload
@@ -53,6 +55,7 @@ class KeyState(Generic[State, Event]):
         on_message: Callable[[_Given, bytes, Step[threading.Event]], HandlerReply],
         on_alarm: Callable[[_Given, Step[threading.Event]], object] | None = None,
         alarm_timeout: Seconds | None = None,
+        max_concurrent_alarms: int | None = None,
     ) -> None: ...
     @overload
     def __init__(
@@ -62,6 +65,7 @@ class KeyState(Generic[State, Event]):
         on_message: Callable[[_Given, bytes, Step[asyncio.Event]], Awaitable[HandlerReply]],
         on_alarm: Callable[[_Given, Step[asyncio.Event]], Awaitable[object]] | None = None,
         alarm_timeout: Seconds | None = None,
+        max_concurrent_alarms: int | None = None,
     ) -> None: ...
     def __init__(
         self,
@@ -70,6 +74,7 @@ class KeyState(Generic[State, Event]):
         on_message: Callable[[Any, bytes, Any], object],
         on_alarm: Callable[[Any, Any], object] | None = None,
         alarm_timeout: Seconds | None = None,
+        max_concurrent_alarms: int | None = None,
     ) -> None:
         check_callable(on_message=on_message)
         check_optional_callable(on_alarm=on_alarm)
@@ -78,9 +83,21 @@ class KeyState(Generic[State, Event]):
             raise TypeError("only one of on_message and on_alarm is an async function: use async def for both or none")
         if on_alarm is None and alarm_timeout is not None:
             raise ValueError("alarm_timeout has no effect without on_alarm: add that handler, or remove the timeout")
+        _check_alarm_limit(max_concurrent_alarms, on_alarm)
+        self._max_concurrent_alarms = max_concurrent_alarms
         self._json = StateJson(state_type)
         self._on_message = on_message
         self._on_alarm = on_alarm
         self._alarm_timeout = (
             None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=_MAX_ALARM_TIMEOUT)
         )
+
+
+def _check_alarm_limit(limit: int | None, on_alarm: object) -> None:
+    if limit is None:
+        return
+    check_type(int, max_concurrent_alarms=limit)
+    if on_alarm is None:
+        raise ValueError("max_concurrent_alarms has no effect without on_alarm: add that handler, or remove the limit")
+    if not 1 <= limit <= _MAX_CONCURRENT_ALARMS:
+        raise ValueError(f"max_concurrent_alarms is {limit}: pass 1 to {_MAX_CONCURRENT_ALARMS}")

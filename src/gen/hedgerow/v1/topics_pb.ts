@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/topics.proto.
  */
 export const file_hedgerow_v1_topics: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS90b3BpY3MucHJvdG8SC2hlZGdlcm93LnYxIjsKE0Fubm91bmNlUmluZ1JlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoBCIWChRBbm5vdW5jZVJpbmdSZXNwb25zZSJhCgtSaW5nT3BlbmluZxITCgtpbmNhcm5hdGlvbhgBIAEoBBIrCghwb3NpdGlvbhgCIAEoCzIZLmhlZGdlcm93LnYxLlJpbmdQb3NpdGlvbhIQCghmcm9tX2VuZBgDIAEoCCKCAQoKUmluZ1VwZGF0ZRIlCgVlbnRyeRgBIAEoCzIWLmhlZGdlcm93LnYxLlJpbmdFbnRyeRIrCghwb3NpdGlvbhgCIAEoCzIZLmhlZGdlcm93LnYxLlJpbmdQb3NpdGlvbhIPCgdkcmFpbmVkGAMgASgIEg8KB2lkbGVfbXMYBCABKAEiKwoMUmluZ1Bvc2l0aW9uEgwKBHJpbmcYASABKAESDQoFaW5kZXgYAiABKAEicAoJUmluZ0VudHJ5EisKCG1lc3NhZ2VzGAEgAygLMhkuaGVkZ2Vyb3cudjEuVG9waWNNZXNzYWdlEhEKCXB1Ymxpc2hlchgCIAEoCRIQCghzZXF1ZW5jZRgDIAEoARIRCgljb250aW51ZXMYBCABKAgyYwoMVG9waWNTZXJ2aWNlElMKDEFubm91bmNlUmluZxIgLmhlZGdlcm93LnYxLkFubm91bmNlUmluZ1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJpbmdSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS90b3BpY3MucHJvdG8SC2hlZGdlcm93LnYxIjsKE0Fubm91bmNlUmluZ1JlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoBCIWChRBbm5vdW5jZVJpbmdSZXNwb25zZSKZAQoLUmluZ09wZW5pbmcSEwoLaW5jYXJuYXRpb24YASABKAQSKwoIcG9zaXRpb24YAiABKAsyGS5oZWRnZXJvdy52MS5SaW5nUG9zaXRpb24SEAoIZnJvbV9lbmQYAyABKAgSGAoQZm9sbG93ZXJfYWRkcmVzcxgEIAEoCRIcChRmb2xsb3dlcl9pbmNhcm5hdGlvbhgFIAEoBCKCAQoKUmluZ1VwZGF0ZRIlCgVlbnRyeRgBIAEoCzIWLmhlZGdlcm93LnYxLlJpbmdFbnRyeRIrCghwb3NpdGlvbhgCIAEoCzIZLmhlZGdlcm93LnYxLlJpbmdQb3NpdGlvbhIPCgdkcmFpbmVkGAMgASgIEg8KB2lkbGVfbXMYBCABKAEiKwoMUmluZ1Bvc2l0aW9uEgwKBHJpbmcYASABKAESDQoFaW5kZXgYAiABKAEicAoJUmluZ0VudHJ5EisKCG1lc3NhZ2VzGAEgAygLMhkuaGVkZ2Vyb3cudjEuVG9waWNNZXNzYWdlEhEKCXB1Ymxpc2hlchgCIAEoCRIQCghzZXF1ZW5jZRgDIAEoARIRCgljb250aW51ZXMYBCABKAgyYwoMVG9waWNTZXJ2aWNlElMKDEFubm91bmNlUmluZxIgLmhlZGdlcm93LnYxLkFubm91bmNlUmluZ1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJpbmdSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.AnnounceRingRequest
@@ -80,6 +80,18 @@ export type RingOpening = Message<"hedgerow.v1.RingOpening"> & {
    * @generated from field: bool from_end = 3;
    */
   fromEnd: boolean;
+
+  /**
+   * The process that follows, which needs no AnnounceRing. Older releases send neither field.
+   *
+   * @generated from field: string follower_address = 4;
+   */
+  followerAddress: string;
+
+  /**
+   * @generated from field: uint64 follower_incarnation = 5;
+   */
+  followerIncarnation: bigint;
 };
 
 /**

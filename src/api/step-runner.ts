@@ -13,6 +13,8 @@ export interface StepRequest {
   readonly data: Uint8Array | null;
   /** Time of the pending alarm, in milliseconds since the epoch; null if there is none, and while it rings. */
   readonly alarmAt: number | null;
+  /** Start of the step by the node's clock, in whole milliseconds since the epoch; undefined from an older node. */
+  readonly timeMs?: number | undefined;
 }
 
 /** As `StepChange` of the protocol, with the reply. */
@@ -21,6 +23,8 @@ export interface StepOutcome {
   /** The new state as JSON; undefined: unchanged. */
   readonly state?: string | undefined;
   readonly alarmInMs?: number | undefined;
+  /** In milliseconds since the epoch. It overrides `alarmInMs`. */
+  readonly alarmAtMs?: number | undefined;
   readonly cancelAlarm?: boolean | undefined;
   readonly delete?: boolean | undefined;
 }
@@ -29,6 +33,10 @@ export interface StepOutcome {
 export interface StepRunner {
   /** The prefixes that have a handler now; undefined: unknown. Their keys never reach a plain `onKey`. */
   readonly prefixes?: readonly string[] | undefined;
+  /** Whether a message would now wait for a process, whose handlers are still unknown. */
+  readonly awaitsProcess?: boolean | undefined;
+  /** Version of the states of the prefix's handler; null if it has no handler now. */
+  versionOf?(prefix: string): number | null;
   /** Milliseconds that an alarm's attempt may take; null if no handler takes this key's alarm now. */
   alarmTimeoutMs(prefix: string, key: string): number | null;
   /** Throws `Rejected` and the handler's errors, or a `RelayError`. Settles only when the handler has ended. */

@@ -8,6 +8,7 @@ import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { Family } from "../observe/families.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
+import { olderMemberError } from "../states/state-versions.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
@@ -87,6 +88,10 @@ export class AttachServer {
       named,
       named.length > 0 ? this.#statePrefixes() : [],
     );
+    for (const { prefix, version } of named) {
+      const refusal = olderMemberError(prefix, version, this.node.members());
+      if (refusal !== null) throw refusal;
+    }
     const { address, name, lockName, sharding, limits } = this.node.config;
     const { id, leaseMs } = this.#attachments.add(request.process, stateHandlers);
     const hasStore = this.node.election !== null;
@@ -99,7 +104,7 @@ export class AttachServer {
       shards: sharding?.shards ?? 0,
       shardLockPrefix: sharding === undefined ? "" : new ShardRowNames(lockName).shardPrefix,
       maxMessageBytes: limits?.maxMessageBytes ?? MAX_MESSAGE_BYTES,
-      ...(request.stateHandlers !== undefined && { runsSteps: true }),
+      ...(request.stateHandlers !== undefined && { runsSteps: true, checksStateVersions: true }),
     };
   }
 

@@ -10,6 +10,7 @@ import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
+import { newerStateError, versionOfState } from "../states/state-versions.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
@@ -200,6 +201,7 @@ export class MessageRelay {
           continue;
         }
         this.#checkAbandoned(to, message, grant.attachment);
+        checkStateVersion(message, grant.attachment);
         const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
@@ -325,6 +327,17 @@ export class MessageRelay {
       `${what}: ${problem}: check whether the message took effect`,
     );
   }
+}
+
+/** Throws `no_handler`. A step that has waited goes to a process whose version `StateVersions` could not know. */
+function checkStateVersion(
+  { fields: { key = "", step } }: OutgoingMessage,
+  { stateHandlers }: Attachment,
+): void {
+  if (step === undefined) return;
+  const stored = versionOfState(step.state);
+  const version = stateHandlers.versionOf(step.prefix ?? "") ?? 1;
+  if (stored > version) throw newerStateError(key, stored, version);
 }
 
 /** The `Rejected` of a process's result, or the error of its invalid code. */

@@ -12,10 +12,11 @@ export class ProcessStateHandlers {
   readonly prefixes: readonly string[];
   /** By prefix; null: the handler takes no alarms. */
   readonly #alarmTimeoutsMs = new Map<string, number | null>();
+  readonly #versions = new Map<string, number>();
 
   /** Throws `invalid_argument`, and `not_found` for a prefix that `statePrefixes` lacks. */
   constructor(handlers: readonly StateHandler[], statePrefixes: readonly string[]) {
-    for (const { prefix, handlesAlarm, alarmTimeoutMs } of handlers) {
+    for (const { prefix, handlesAlarm, alarmTimeoutMs, version } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
       const name = JSON.stringify(prefix);
       if (this.has(prefix))
@@ -27,12 +28,18 @@ export class ProcessStateHandlers {
       }
       const timeoutMs = Math.min(alarmTimeoutMs || DEFAULT_ALARM_TIMEOUT_MS, MAX_ALARM_TIMEOUT_MS);
       this.#alarmTimeoutsMs.set(prefix, handlesAlarm ? timeoutMs : null);
+      this.#versions.set(prefix, version || 1);
     }
     this.prefixes = [...this.#alarmTimeoutsMs.keys()].sort();
   }
 
   has(prefix: string): boolean {
     return this.#alarmTimeoutsMs.has(prefix);
+  }
+
+  /** null if the prefix has no handler. */
+  versionOf(prefix: string): number | null {
+    return this.#versions.get(prefix) ?? null;
   }
 
   /** null if no handler takes the prefix's alarms. */

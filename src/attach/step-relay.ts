@@ -19,16 +19,26 @@ export class StepRelay implements StepRunner {
     return this.grants.activeOwner?.stateHandlers.prefixes;
   }
 
+  get awaitsProcess(): boolean {
+    return this.grants.activeOwner?.outbox.hasStream !== true;
+  }
+
+  versionOf(prefix: string): number | null {
+    if (this.awaitsProcess) return null;
+    return this.grants.activeOwner?.stateHandlers.versionOf(prefix) ?? null;
+  }
+
   alarmTimeoutMs(prefix: string): number | null {
     const owner = this.grants.activeOwner;
     return owner?.outbox.hasStream === true ? owner.stateHandlers.alarmTimeoutMs(prefix) : null;
   }
 
   async run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome> {
-    const { prefix, state, data, alarmAt } = request;
+    const { prefix, state, data, alarmAt, timeMs } = request;
     const { value: reply, change } = await this.relay.deliverStep(data ?? NO_MESSAGE, context, {
       prefix,
       isAlarm: data === null,
+      ...(timeMs !== undefined && { timeMs }),
       ...(state !== null && { state }),
       ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),
     });

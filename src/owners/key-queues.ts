@@ -59,7 +59,12 @@ export class KeyQueues {
   }
 
   /** Waits for the turn after `tryTake` has failed. Throws if the operation ends first, or if `moved` aborts, as at a stop. */
-  async wait(message: CalledMessage, operation: Operation, moved: AbortSignal): Promise<KeyTurn> {
+  async wait(
+    message: CalledMessage,
+    operation: Operation,
+    moved: AbortSignal,
+    position: "first" | "last" = "last",
+  ): Promise<KeyTurn> {
     operation.check();
     moved.throwIfAborted();
     const waiters = this.#admit(message);
@@ -74,7 +79,8 @@ export class KeyQueues {
       if (waiters.has(waiter)) fail(this.#lateError(message, timeoutMs));
     };
     const waiter: Waiter = { message, resolve, fail, deadline, expire };
-    waiters.add(waiter);
+    if (position === "first") prepend(waiters, waiter);
+    else waiters.add(waiter);
     this.#waiting++;
     this.#deadlines.add(waiter);
     const { callerSignal } = operation;
@@ -88,6 +94,11 @@ export class KeyQueues {
       this.#deadlines.delete(waiter);
       this.#waiting--;
     }
+  }
+
+  /** Passes the caller's turn to other work of the same key, ahead of all waiters. The caller's `release` then does nothing. */
+  passTo(message: CalledMessage): KeyTurn {
+    return this.#beginTurn(message, this.#queues.get(message.key)?.waiters ?? null);
   }
 
   /** Returns the waiters of the message's key. Throws if the message must not wait. */
@@ -135,7 +146,9 @@ export class KeyQueues {
     };
   }
 
-  #passTurn({ message, waiters }: KeyQueue): void {
+  #passTurn(queue: KeyQueue): void {
+    const { message, waiters } = queue;
+    if (this.#queues.get(message.key) !== queue) return;
     const next = waiters?.values().next().value;
     if (next === undefined) {
       this.#queues.delete(message.key);
@@ -182,6 +195,12 @@ export class KeyQueues {
     const ms = Math.round(this.clock.now() - since);
     return `the handler of key ${JSON.stringify(key)} has been busy with message ${id} for ${ms} ms`;
   }
+}
+
+function prepend(waiters: Set<Waiter>, first: Waiter): void {
+  const all = [first, ...waiters];
+  waiters.clear();
+  for (const waiter of all) waiters.add(waiter);
 }
 
 function cycleError(cycle: readonly Caller[]): HedgerowError {

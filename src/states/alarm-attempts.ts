@@ -12,17 +12,16 @@ import { anySignal, onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import { DecidingAttempts } from "./deciding-attempts.ts";
 import { keyChangeOf, stateForStep } from "./key-change.ts";
+import type { StateVersions } from "./state-versions.ts";
 import { directWriteError, isRelayed, keyMovedError, noResultError } from "./step-errors.ts";
 import type { StepMetrics } from "./step-metrics.ts";
-import type { StoredAlarm } from "./stored-alarm.ts";
+import { FIRST_PAUSE_MS, type StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
 
 /** Attempts after which an alarm has failed. With the pauses they take 9 to 13 minutes. */
 const MAX_ATTEMPTS = 10;
 /** Attempts in a row without a result after which an alarm has failed. Each may have killed a process. */
 const MAX_UNENDED = 3;
-/** Pause after the first attempt in milliseconds. It doubles, and gets a random part of up to a half. */
-const FIRST_PAUSE_MS = 1_000;
 
 /** What a notice of an alarm has caused. */
 export type RingResult =
@@ -52,6 +51,7 @@ export interface AlarmAttemptsOptions extends AbandonedHandlersOptions {
   readonly self: string;
   readonly keys: StoredKeys;
   readonly runner: StepRunner;
+  readonly versions: StateVersions;
   readonly metrics: StepMetrics;
 }
 
@@ -126,7 +126,7 @@ export class AlarmAttempts {
     { prefix, force }: AlarmCue,
     stored: StoredKey,
   ): Promise<Attempt | RingResult | null> {
-    const { keys, runner, self } = this.options;
+    const { keys, runner, versions, self } = this.options;
     const { owned } = turn;
     const before = stored.alarm.value;
     if (before?.at === undefined) return { kind: "no_alarm" };
@@ -144,6 +144,8 @@ export class AlarmAttempts {
       const problem = `no handler on ${self} takes the alarms of ${JSON.stringify(prefix)}`;
       return { kind: "no_handler", error: `${problem}: run a service that has an alarm handler` };
     }
+    const refusal = versions.refusalOf(prefix, owned.key, stored.state.value);
+    if (refusal !== null) return { kind: "no_handler", error: refusal.message };
     using held = new DisposableStack();
     const isDeciding = unended === MAX_UNENDED - 1 && !force;
     turn.enterStage("handler"); // it may wait for the attempts of other keys
@@ -162,8 +164,15 @@ export class AlarmAttempts {
   }
 
   /** Returns at the timeout and at a planned move, even if the handler goes on. The handler keeps the key's turn. */
-  async #callHandler({ turn, prefix, number, timeoutMs, stored }: Attempt): Promise<HandlerEnd> {
-    const { runtime, shutdown, runner, self } = this.options;
+  async #callHandler({
+    turn,
+    prefix,
+    number,
+    timeoutMs,
+    before,
+    stored,
+  }: Attempt): Promise<HandlerEnd> {
+    const { runtime, shutdown, runner, versions, self } = this.options;
     const { owned } = turn;
     const { key } = owned;
     if (owned.heldForMs === 0) return { kind: "uncounted", error: keyMovedError(key) };
@@ -174,14 +183,24 @@ export class AlarmAttempts {
       if (turn.isHandedOver()) operation.cancel(keyMovedError(key));
     });
     const work = turn.run({ signal, timeoutMs, attempt: number, from: self }, async (context) => {
-      const request = { prefix, state: stateForStep(key, stored), data: null, alarmAt: null };
+      // A handler finds its deadline reached, also if the clock was set back or a test forces the alarm.
+      const timeMs = Math.floor(Math.max(this.#wallMs(), before.at ?? 0));
+      const request = {
+        prefix,
+        state: stateForStep(key, stored),
+        data: null,
+        alarmAt: null,
+        timeMs,
+      };
       return await runner.run(request, context);
     });
     try {
       const outcome = await operation.race(work);
       operation.check();
       signal.throwIfAborted();
-      const change = keyChangeOf(key, stored, outcome, this.#wallMs());
+      const fired = { ...stored, alarm: { ...stored.alarm, value: null } };
+      const change = keyChangeOf(key, fired, outcome, this.#wallMs());
+      versions.checkNewState(prefix, key, outcome.state);
       return { kind: "returned", change: { ...change, alarm: change?.alarm ?? null } };
     } catch (thrown) {
       if (operation.signal.aborted)

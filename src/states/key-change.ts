@@ -4,6 +4,7 @@ import { HedgerowError } from "../errors.ts";
 import { exceeds } from "../limits.ts";
 import { MAX_ALARM_DELAY_MS } from "../portable/run-step.ts";
 import { MAX_STATE_BYTES, parseJsonObject } from "../portable/state-json.ts";
+import type { StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
 /** The state for a step. Throws `handler_failed` if a direct write has made it too large. */
@@ -23,29 +24,54 @@ export function keyChangeOf(
   outcome: Omit<StepOutcome, "reply">,
   now: number,
 ): KeyChange | null {
-  const problem = problemOf(outcome, stored);
+  const problem = problemOf(outcome, stored, now);
   if (problem !== null) {
     const message = `the step of ${JSON.stringify(key)} has stored nothing, since it ${problem}`;
     throw new HedgerowError("handler_failed", message);
   }
-  const { alarmInMs, cancelAlarm, delete: deletes } = outcome;
+  const { alarmInMs, alarmAtMs, cancelAlarm, delete: deletes } = outcome;
   const newState = deletes ? null : outcome.state;
   const state = newState === stored.state.value ? undefined : newState;
-  if (alarmInMs !== undefined)
-    return { state, alarm: { at: Math.ceil(now + Math.max(0, alarmInMs)) } };
+  const at = alarmAtMs ?? (alarmInMs === undefined ? undefined : now + Math.max(0, alarmInMs));
+  const alarm = at === undefined ? undefined : alarmSetTo(at, stored.alarm.value, now);
+  if (alarm !== undefined) return { state, alarm };
   if ((cancelAlarm || deletes) && stored.alarm.value !== null) return { state, alarm: null };
   return state === undefined ? null : { state };
 }
 
+/**
+ * The alarm after a step has set it; undefined: unchanged. A due time keeps the count and the pause of a failing alarm,
+ * since many handlers set the alarm to their first deadline at each message. A time long ago does not make an alarm late.
+ */
+function alarmSetTo(
+  time: number,
+  before: StoredAlarm | null,
+  now: number,
+): StoredAlarm | undefined {
+  if (before?.at !== undefined && before.attempts !== undefined) {
+    if (time > now) return { at: Math.ceil(time) };
+    return time > before.at ? { ...before, at: Math.ceil(time) } : undefined;
+  }
+  const at = Math.ceil(Math.max(time, Math.min(now, before?.at ?? now)));
+  return at === before?.at ? undefined : { at };
+}
+
 /** The rule that the outcome breaks, with its fix; null if it is valid. */
-function problemOf(outcome: Omit<StepOutcome, "reply">, stored: StoredKey): string | null {
-  const { state, alarmInMs, cancelAlarm } = outcome;
+function problemOf(
+  outcome: Omit<StepOutcome, "reply">,
+  stored: StoredKey,
+  now: number,
+): string | null {
+  const { state, alarmAtMs, cancelAlarm } = outcome;
+  const alarmInMs = alarmAtMs === undefined ? outcome.alarmInMs : alarmAtMs - now;
   if (outcome.delete && (state !== undefined || alarmInMs !== undefined || cancelAlarm))
     return "deletes the key and changes it: give the deletion alone";
   if (alarmInMs !== undefined) {
     if (cancelAlarm) return "sets the alarm and cancels it: give one of the two";
     if (!Number.isFinite(alarmInMs) || alarmInMs > MAX_ALARM_DELAY_MS)
-      return "sets an alarm with an invalid delay: give a delay, not a time, of at most 50 years";
+      return alarmAtMs === undefined
+        ? "sets an alarm with an invalid delay: give a delay, not a time, of at most 50 years"
+        : "sets an alarm with an invalid time: give one at most 50 years ahead";
     if (state === undefined && stored.state.value === null)
       return "sets the alarm of a key without a state: give a state too";
   }

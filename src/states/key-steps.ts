@@ -1,15 +1,20 @@
+import type { MemberInfo } from "../api/members.ts";
 import type { StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import type { Log } from "../keys/log.ts";
 import { parseToken } from "../lease/row-name.ts";
-import { checkText, MAX_KEY_BYTES } from "../limits.ts";
+import { checkText, exceeds, MAX_KEY_BYTES } from "../limits.ts";
 import { RelayError } from "../messaging/relay-error.ts";
+import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import type { StepHandler, StepMessage } from "../owners/key-messages.ts";
 import type { Owners } from "../owners/owners.ts";
 import type { AbandonedHandlersOptions } from "../portable/abandoned-handlers.ts";
+import { MAX_STATE_BYTES } from "../portable/state-json.ts";
 import { sleep } from "../runtime/operation.ts";
 import { AlarmAttempts, type RingResult } from "./alarm-attempts.ts";
+import { DueAlarms } from "./due-alarms.ts";
 import { MessageSteps } from "./message-steps.ts";
+import { StateVersions } from "./state-versions.ts";
 import { noStateHandlerError } from "./step-errors.ts";
 import type { StepMetrics } from "./step-metrics.ts";
 import { ALARM_ROWS } from "./stored-alarm.ts";
@@ -19,6 +24,8 @@ export type { RingResult } from "./alarm-attempts.ts";
 
 /** Maximum bytes of a key with a state. The key of its alarm is longer. */
 const MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;
+/** Bytes above which a stored state causes a warning. */
+const LARGE_STATE_BYTES = 0.75 * MAX_STATE_BYTES;
 /** Milliseconds for which an alarm waits for its key's turn. The leader's next notice waits again. */
 const TURN_TIMEOUT_MS = 30_000;
 /** Pause after an attempt that was taken back, in milliseconds. The restored alarm causes the next notice at once. */
@@ -31,6 +38,7 @@ export interface KeyStepsOptions extends AbandonedHandlersOptions {
   readonly owners: Pick<Owners, "messages" | "invalidate">;
   /** Undefined: this node has no handlers of states. */
   readonly runner: StepRunner | undefined;
+  readonly members: () => readonly MemberInfo[];
   readonly metrics: StepMetrics;
   /** false only in controls. See StoredKeysOptions. */
   readonly protections: boolean;
@@ -51,6 +59,7 @@ export class KeySteps {
   readonly #keys: StoredKeys;
   readonly #messages: MessageSteps;
   readonly #alarms: AlarmAttempts;
+  readonly #warner: RateLimitedWarner;
   /** The calls of `ring` that are in progress, by key. */
   readonly #rings = new Map<string, Promise<RingResult>>();
 
@@ -63,10 +72,14 @@ export class KeySteps {
       protections,
       replaceToken: ({ name, token }) =>
         owners.invalidate({ name, token: parseToken("token", token) }),
+      onStateStored: (key, state) => this.#warnIfLarge(key, state),
     });
-    const shared = { ...options, clock, keys: this.#keys, runner };
-    this.#messages = new MessageSteps(shared);
+    const versions = new StateVersions({ runner, members: options.members });
+    const shared = { ...options, clock, keys: this.#keys, runner, versions };
     this.#alarms = new AlarmAttempts(shared);
+    const dueAlarms = new DueAlarms({ clock, runner, attempts: this.#alarms });
+    this.#messages = new MessageSteps({ ...shared, dueAlarms });
+    this.#warner = new RateLimitedWarner(clock, options.logger);
   }
 
   /** The handler of a key's messages; undefined if they go to the plain `onKey`. Needs no I/O. */
@@ -137,6 +150,14 @@ export class KeySteps {
     }
   }
 
+  #warnIfLarge(key: string, state: string): void {
+    if (!exceeds(state, LARGE_STATE_BYTES)) return;
+    this.options.metrics.largeStates++;
+    const problem = `a state nears the limit of ${MAX_STATE_BYTES} bytes, beyond which its steps fail`;
+    const fields = { key, bytes: Buffer.byteLength(state) };
+    this.#warner.warn("large", `${problem}: drop old entries, or use more keys`, fields);
+  }
+
   /** Reads the prefixes again, since one may be newer than this node's list. Throws the store's errors. */
   async #readPrefixOf(key: string): Promise<string | null> {
     const { log, shutdown } = this.options;
@@ -148,6 +169,7 @@ export class KeySteps {
 /** The runner of a node without handlers of states. */
 function missingRunner(self: string): StepRunner {
   return {
+    versionOf: () => null,
     alarmTimeoutMs: () => null,
     run: ({ prefix }) => Promise.reject(new RelayError(noStateHandlerError(self, prefix))),
   };

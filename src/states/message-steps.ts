@@ -4,18 +4,23 @@ import { checkBytes } from "../limits.ts";
 import { handlerFailedError } from "../messaging/handler-runner.ts";
 import type { StepMessage } from "../owners/key-messages.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import type { DueAlarms } from "./due-alarms.ts";
 import { keyChangeOf, stateForStep } from "./key-change.ts";
+import type { StateVersions } from "./state-versions.ts";
 import { directWriteError, isRelayed, keyMovedError, noResultError } from "./step-errors.ts";
 import type { StepEnd, StepMetrics } from "./step-metrics.ts";
-import type { StoredKey, StoredKeys } from "./stored-keys.ts";
+import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
 
 /** Runs of one message that direct writes may discard. A handler that writes its own key would discard every run. */
 const MAX_RUNS = 3;
+const IGNORED_REPLY = new Uint8Array();
 
 export interface MessageStepsOptions {
   readonly clock: Clock;
   readonly keys: StoredKeys;
   readonly runner: StepRunner;
+  readonly versions: StateVersions;
+  readonly dueAlarms: DueAlarms;
   readonly metrics: StepMetrics;
 }
 
@@ -54,10 +59,14 @@ export class MessageSteps {
     stored: StoredKey,
     since: number,
   ): Promise<Verdict | null> {
-    const { clock, keys, metrics } = this.options;
+    const { clock, keys, versions, dueAlarms, metrics } = this.options;
     const { context, maxReplyBytes, enterStage } = message;
+    checkWanted(message);
+    if (dueAlarms.runBefore(message, prefix, stored.alarm.value)) return IGNORED_REPLY;
     enterStage("handler");
-    const outcome = await this.#callHandler(prefix, message, stored);
+    const outcome =
+      versions.refusalOf(prefix, context.key, stored.state.value) ??
+      (await this.#callHandler(prefix, message, stored));
     let end: StepEnd;
     if (outcome instanceof HedgerowError) {
       enterStage("read");
@@ -67,14 +76,23 @@ export class MessageSteps {
     } else {
       checkBytes("reply", outcome.reply, maxReplyBytes);
       const change = keyChangeOf(context.key, stored, outcome, clock.wallMicros() / 1e3);
+      versions.checkNewState(prefix, context.key, outcome.state);
       enterStage(change === null ? "read" : "commit");
-      if (change !== null)
-        end = (await keys.commit(context, stored, change)) ? "stored" : "discarded";
+      if (change !== null) end = await this.#commit(message, stored, change);
       else end = (await keys.isCurrentAfter(context, stored, since)) ? "unchanged" : "discarded";
     }
     metrics.messages[end]++;
     if (end === "discarded") return null;
     return outcome instanceof HedgerowError ? outcome : outcome.reply;
+  }
+
+  async #commit({ context }: StepMessage, stored: StoredKey, change: KeyChange): Promise<StepEnd> {
+    const { clock, keys, metrics } = this.options;
+    if (!(await keys.commit(context, stored, change))) return "discarded";
+    const hadFailed = stored.alarm.value !== null && stored.alarm.value.at === undefined;
+    if (hadFailed && (change.alarm?.at ?? Infinity) <= Math.ceil(clock.wallMicros() / 1e3))
+      metrics.restartedAlarms++;
+    return "stored";
   }
 
   /** Returns the handler's outcome, or the error of its rejection or failure. Throws if it has no result, or its signal has aborted. */
@@ -85,8 +103,8 @@ export class MessageSteps {
   ): Promise<StepOutcome | HedgerowError> {
     const { data, context } = message;
     const state = stateForStep(context.key, stored);
-    const request = { prefix, state, data, alarmAt: stored.alarm.value?.at ?? null };
-    checkWanted(message);
+    const timeMs = Math.floor(this.options.clock.wallMicros() / 1e3);
+    const request = { prefix, state, data, alarmAt: stored.alarm.value?.at ?? null, timeMs };
     let outcome: StepOutcome | HedgerowError;
     try {
       outcome = await this.options.runner.run(request, context);

@@ -20,6 +20,10 @@ export class StepMetrics {
   readonly alarms = { stored: 0, failed: 0, discarded: 0, unknown: 0 };
   /** Seconds from an alarm's time to the start of its first attempt. */
   readonly alarmDelays = new Histogram(DELAY_BOUNDS);
+  /** Number of steps that have stored a state near the limit of its size. */
+  largeStates = 0;
+  /** Number of failed alarms that a message has set to a due time. The leader hardly ever counts them as failed. */
+  restartedAlarms = 0;
 
   families(): Family[] {
     const steps = Object.entries({ message: this.messages, alarm: this.alarms }).flatMap(
@@ -29,6 +33,10 @@ export class StepMetrics {
     return metrics`
       counter hedgerow_steps_total ${steps}
         Steps of actors at this node, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
+      counter hedgerow_large_states_total ${this.largeStates}
+        Steps that have stored a state of over 48 KiB. Steps fail beyond 64 KiB.
+      counter hedgerow_alarms_restarted_total ${this.restartedAlarms}
+        Failed alarms that a message has set to a due time, so their attempts began again.
       histogram hedgerow_alarm_delay_seconds ${this.alarmDelays}
         Time from when an alarm was due until its first attempt began on this node.`;
   }

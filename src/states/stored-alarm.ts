@@ -5,6 +5,9 @@ export { ALARM_ROWS } from "../keys/read/prefix-rules.ts";
 /** An alarm is late when it has been due for this long: more than a take-over with the default lease needs. */
 export const LATE_ALARM_MS = 10_000;
 
+/** Pause after the first attempt in milliseconds. It doubles, and gets a random part of up to a half. */
+export const FIRST_PAUSE_MS = 1_000;
+
 /** The value of an alarm's key, as JSON. */
 export interface StoredAlarm {
   /** Time of the next attempt, in milliseconds since the epoch. Absent: the alarm has failed. */

@@ -54,6 +54,7 @@ export interface StoredKeysOptions {
   readonly protections: boolean;
   /** Ends the claim with this token. The node takes the shard again, with a new token. */
   readonly replaceToken: (owned: OwnedKey) => void;
+  readonly onStateStored: (key: string, state: string) => void;
 }
 
 /** Reads, caches and commits the states and alarms of this node's keys. The caller has the key's turn. */
@@ -115,6 +116,7 @@ export class StoredKeys {
       const committed = { state, alarm, token: owned.token, checkedAt };
       if (checked === "both") this.#cache.set(owned.key, committed);
       else this.forget(owned.key);
+      if (typeof change.state === "string") this.options.onStateStored(owned.key, change.state);
       return committed;
     } catch (error) {
       this.forget(owned.key);

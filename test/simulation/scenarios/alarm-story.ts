@@ -46,6 +46,7 @@ export class AlarmStory extends Story {
 
   static #runnerAt(owner: string, story: () => AlarmStory): StepRunner {
     return {
+      versionOf: () => 1,
       alarmTimeoutMs: (_, key) => (story().handlerMs(key) === null ? null : HOUR_MS),
       async run(_, { key }) {
         const { rings, wallMs, cluster, handlerMs } = story();

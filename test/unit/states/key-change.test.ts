@@ -14,6 +14,9 @@ const PRESENT: StoredKey = {
   state: row("{}"),
   alarm: row({ attempts: 10, error: "broken" }),
 };
+const FAILING = { at: 3_000, attempts: 2, error: "broken" };
+const PAUSED: StoredKey = { ...PRESENT, alarm: row(FAILING) };
+const OVERDUE: StoredKey = { ...PRESENT, alarm: row({ at: 900 }) };
 const stateOf = (bytes: number) => `{"a":"${"é".repeat((bytes - 8) / 2)}"}`;
 
 test.each<[string, StoredKey, Outcome, KeyChange | null]>([
@@ -23,6 +26,11 @@ test.each<[string, StoredKey, Outcome, KeyChange | null]>([
   ["a canceled alarm", PRESENT, { cancelAlarm: true }, { alarm: null }],
   ["a negative delay", PRESENT, { alarmInMs: -5 }, { alarm: { at: 1_001 } }],
   ["the longest delay", PRESENT, { alarmInMs: LONGEST_MS }, { alarm: { at: LONGEST_MS + 1_001 } }],
+  ["a time beside a delay", PRESENT, { alarmInMs: 1, alarmAtMs: 5_000 }, { alarm: { at: 5_000 } }],
+  ["a time long ago", PRESENT, { alarmAtMs: 0 }, { alarm: { at: 1_001 } }],
+  ["the time of the overdue alarm", OVERDUE, { alarmAtMs: 900 }, null],
+  ["a due time for a failing alarm", PAUSED, { alarmInMs: 0 }, null],
+  ["a later time for a failing alarm", PAUSED, { alarmAtMs: 2_000 }, { alarm: { at: 2_000 } }],
   ["the largest state", ABSENT, { state: stateOf(65_536) }, { state: stateOf(65_536) }],
 ])("an outcome with %s changes only the rows that differ", (_, stored, outcome, change) => {
   expect(keyChangeOf("k", stored, outcome, NOW)).toEqual(change);
@@ -35,6 +43,7 @@ test.each<[string, Outcome]>([
   ["no JSON object", { state: '{"a":"\ud800"}' }],
   ["invalid delay", { state: "{}", alarmInMs: Number.NaN }],
   ["invalid delay", { state: "{}", alarmInMs: LONGEST_MS + 1 }],
+  ["invalid time", { state: "{}", alarmAtMs: Number.NaN }],
   ["sets the alarm and cancels it", { state: "{}", alarmInMs: 1, cancelAlarm: true }],
   ["without a state", { alarmInMs: 1 }],
   ["deletion alone", { delete: true, state: "{}" }],

@@ -1,0 +1,60 @@
+import type { StepRunner } from "../api/step-runner.ts";
+import { HedgerowError, messageOf } from "../errors.ts";
+import type { OwnTurn, StepMessage } from "../owners/key-messages.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { AlarmAttempts } from "./alarm-attempts.ts";
+import { FIRST_PAUSE_MS, type StoredAlarm } from "./stored-alarm.ts";
+
+/** Milliseconds for which messages wait for a second attempt. A longer pause means that a clock has jumped. */
+const MAX_RETRY_WAIT_MS = 2 * FIRST_PAUSE_MS;
+
+export interface DueAlarmsOptions {
+  readonly clock: Clock;
+  readonly runner: StepRunner;
+  readonly attempts: Pick<AlarmAttempts, "ring">;
+}
+
+/** Runs one attempt of a due alarm before a message that arrived later, without a notice from the leader. */
+export class DueAlarms {
+  constructor(private readonly options: DueAlarmsOptions) {}
+
+  /**
+   * Returns whether the message has given its turn to the alarm. Throws `unavailable` during the pause after a first
+   * attempt without a result: an outage may have ended that attempt before any handler got it.
+   */
+  runBefore(message: StepMessage, prefix: string, alarm: StoredAlarm | null): boolean {
+    const { giveWay, arrivedAt, context } = message;
+    if (giveWay === null || alarm?.at === undefined) return false;
+    const { clock } = this.options;
+    const dueInMs = alarm.at - clock.wallMicros() / 1e3;
+    const isInterrupted = alarm.attempts === 1 && alarm.unended === 1;
+    if (dueInMs > (isInterrupted ? MAX_RETRY_WAIT_MS : arrivedAt - clock.now())) return false;
+    if (dueInMs > 0) throw alarmFirstError(context.key, "its first attempt was interrupted");
+    giveWay((turn) => this.#attempt(prefix, turn));
+    return true;
+  }
+
+  /** The message follows an attempt that has counted, and an alarm for which the service has no handler. */
+  async #attempt(prefix: string, turn: OwnTurn): Promise<HedgerowError | null> {
+    const { attempts, runner } = this.options;
+    const { key } = turn.owned;
+    let isTakenBack = false;
+    try {
+      const cue = { prefix, knownTimestamp: 0, force: false };
+      const result = await attempts.ring(turn, cue, () => (isTakenBack = true));
+      const mustWait = result.kind === "no_handler" && (isTakenBack || runner.awaitsProcess);
+      return mustWait ? alarmFirstError(key, result.error) : null;
+    } catch (error) {
+      // Even an unknown outcome is the alarm's. The message has reached no handler.
+      return alarmFirstError(key, messageOf(error));
+    } finally {
+      turn.release();
+    }
+  }
+}
+
+/** The sender's node retries the message until its timeout. */
+function alarmFirstError(key: string, cause: string): HedgerowError {
+  const problem = `not started, the due alarm of ${JSON.stringify(key)} must run first (${cause})`;
+  return new HedgerowError("unavailable", `sendToOwner: ${problem}: try again`);
+}

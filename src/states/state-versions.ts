@@ -1,0 +1,66 @@
+import type { MemberInfo } from "../api/members.ts";
+import type { StepRunner } from "../api/step-runner.ts";
+import { HedgerowError } from "../errors.ts";
+import { parseJsonObject } from "../portable/state-json.ts";
+
+const VERSION_FIELD = "__hedgerow_version";
+
+export interface StateVersionsOptions {
+  readonly runner: StepRunner;
+  readonly members: () => readonly MemberInfo[];
+}
+
+/** Keeps each state from handlers of an older version, which would drop or misread its fields. */
+export class StateVersions {
+  constructor(private readonly options: StateVersionsOptions) {}
+
+  /** The error if the prefix's handler must not get this state now; else null. */
+  refusalOf(prefix: string, key: string, state: string | null): HedgerowError | null {
+    const { runner, members } = this.options;
+    const version = runner.versionOf?.(prefix) ?? null;
+    if (version === null) return null;
+    const stored = versionOfState(state);
+    if (stored > version) return newerStateError(key, stored, version);
+    return stored < version ? olderMemberError(prefix, version, members()) : null;
+  }
+
+  /** Throws `handler_failed` unless a step's new state has its handler's version. */
+  checkNewState(prefix: string, key: string, state: string | undefined): void {
+    const version = this.options.runner.versionOf?.(prefix) ?? null;
+    if (state === undefined || version === null) return;
+    const given = versionOfState(state);
+    if (given === version) return;
+    const problem = `the step of ${JSON.stringify(key)} has stored nothing, since its handler has version ${version} and gives a state of version ${given}`;
+    const fix = `declare the version, and give the same one in ${VERSION_FIELD}`;
+    throw new HedgerowError("handler_failed", `${problem}: ${fix}`);
+  }
+}
+
+/** A state without a valid version has version 1. The search spares most states the parsing. */
+export function versionOfState(state: string | null | undefined): number {
+  if (state?.includes(VERSION_FIELD) !== true) return 1;
+  const version = parseJsonObject(state)?.[VERSION_FIELD];
+  return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
+}
+
+export function newerStateError(key: string, stored: number, handler: number): HedgerowError {
+  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
+  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+}
+
+/** The error for a handler above version 1, if a member that checks no versions may get its keys; else null. */
+export function olderMemberError(
+  prefix: string,
+  version: number,
+  members: readonly MemberInfo[],
+): HedgerowError | null {
+  const older = version > 1 ? members.find(ignoresVersions) : undefined;
+  if (older === undefined) return null;
+  const problem = `the handler of ${JSON.stringify(prefix)} has version ${version}, but the member ${older.address} runs a release before 0.7.0, which checks no versions`;
+  return new HedgerowError("not_supported", `${problem}: update all nodes in an earlier rollout`);
+}
+
+/** Passive members, Go's hedge and 0.1.0, which names no release, own no keys. */
+function ignoresVersions({ release, passive }: MemberInfo): boolean {
+  return passive !== true && release !== undefined && /^0\.[0-6]\./.test(release);
+}

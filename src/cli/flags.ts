@@ -98,6 +98,10 @@ export const SERVE_FLAGS = {
       fallback: `${DEFAULT_ALARM_TIMEOUT_MS / 1_000}s`,
       help: "how long the service at --on-key may take for a key's alarm; the attempt then counts as failed",
     },
+    stateVersion: {
+      ...values.stateVersions,
+      help: "version of the states of the service at --on-key, which gets no newer state; empty: 1",
+    },
     callbackConcurrency: {
       ...values.optionalInteger(1, 10_000),
       help: "maximum open requests to each of these URLs; more messages wait; empty: 256 for --on-key, else 12",

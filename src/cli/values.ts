@@ -18,6 +18,21 @@ export const fence = readable(
   },
 );
 
+/** The version of each prefix's states. A prefix may contain `=`. */
+export const stateVersions = readable(
+  "PREFIX=N,...",
+  "give each state prefix once, with its version, as in games/=2",
+  (text): ReadonlyMap<string, number> | undefined => {
+    const versions = new Map<string, number>();
+    for (const item of text === "" ? [] : text.split(",")) {
+      const [, prefix, version] = /^(.+)=([1-9]\d{0,8})$/s.exec(item.trim()) ?? [];
+      if (prefix === undefined || versions.has(prefix)) return undefined;
+      versions.set(prefix, Number(version));
+    }
+    return versions;
+  },
+);
+
 /** `http://host:port` of each server, without a path; at least one. */
 export const serverList = readableUrl(
   "URL,...",

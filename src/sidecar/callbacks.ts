@@ -26,6 +26,8 @@ export interface CallbacksOptions extends Pick<
   readonly onKey: URL | null;
   /** Milliseconds that the service may take for an alarm. Default 30,000. */
   readonly alarmTimeoutMs?: number;
+  /** The version of the service's states, by prefix. Default 1. */
+  readonly stateVersions?: ReadonlyMap<string, number>;
   /** null: requests are signed only with `keyLines`. */
   readonly keyFile: string | null;
   /** The lines of a key file, in its place. Default: none. */
@@ -76,9 +78,13 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
     logger.warn(`the service at ${away.host} cannot know who sends it messages: ${fix}`);
   }
   const keyCallback = onKey === null ? undefined : callbackOf("key", onKey);
-  const { alarmTimeoutMs = DEFAULT_ALARM_TIMEOUT_MS } = options;
+  const { alarmTimeoutMs = DEFAULT_ALARM_TIMEOUT_MS, stateVersions } = options;
   return {
-    stepRunner: keyCallback && { run: keyCallback.runStep, alarmTimeoutMs: () => alarmTimeoutMs },
+    stepRunner: keyCallback && {
+      run: keyCallback.runStep,
+      versionOf: (prefix) => stateVersions?.get(prefix) ?? 1,
+      alarmTimeoutMs: () => alarmTimeoutMs,
+    },
     handlers: {
       ...(onSend !== null && { onSend: callbackOf("send", onSend).handle }),
       ...(onBroadcast !== null && { onBroadcast: callbackOf("broadcast", onBroadcast).handle }),

@@ -37,6 +37,11 @@ export async function openSidecar(
     const fix = "give --on-key with it, or set the timeout in the attached service";
     throw usageError(`--alarm-timeout limits no alarm: ${fix}`);
   }
+  for (const prefix of config.stateVersion.keys()) {
+    if (onKey !== null && config.statePrefix.includes(prefix)) continue;
+    const fix = `give --on-key and --state-prefix ${prefix} with it, or set the version in the attached service`;
+    throw usageError(`--state-version has no effect: ${fix}`);
+  }
   if (onSend === null && onBroadcast === null && onKey === null) {
     const fix = "give --on-send, --on-broadcast or --on-key with it";
     if (concurrency !== null) {
@@ -68,6 +73,7 @@ export async function openSidecar(
     logger,
     concurrency,
     alarmTimeoutMs: config.alarmTimeout,
+    stateVersions: config.stateVersion,
     graceMs: config.callbackGrace,
     fetchLimit: fetchLimit(),
     maxReplyBytes: config.maxMessage,

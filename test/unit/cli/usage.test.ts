@@ -70,6 +70,8 @@ const REFUSED_BY_SERVE = {
   "--client-token-file missing": "--client-token-file missing cannot be read: ENOENT",
   "--http-hosts http://x": "--http-hosts http://x: give host names without a port",
   "--alarm-timeout 5s": "--alarm-timeout limits no alarm: give --on-key with it",
+  "--state-version games/=2":
+    "--state-version has no effect: give --on-key and --state-prefix games/",
   "--callback-grace 5s": "--callback-grace keeps no request open: give --on-send, ",
   "--callback-key-file x":
     "--callback-key-file x signs nothing: give --on-send, --on-broadcast or --on-key with it",

@@ -143,7 +143,7 @@ type StatusRequest struct {
 	AskLogTime *bool `protobuf:"varint,2,opt,name=ask_log_time,json=askLogTime,proto3,oneof" json:"ask_log_time,omitempty"`
 	// Fills `StatusResponse.problem`, for which the node pings the database. Takes up to a second.
 	AskReadiness *bool `protobuf:"varint,3,opt,name=ask_readiness,json=askReadiness,proto3,oneof" json:"ask_readiness,omitempty"`
-	// Adds the other members to `StatusResponse.attach`. Takes up to a second.
+	// Adds the other members to `StatusResponse.attach`, and fills `handler_gaps`. Takes up to a second.
 	AskProcesses  *bool `protobuf:"varint,4,opt,name=ask_processes,json=askProcesses,proto3,oneof" json:"ask_processes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -236,7 +236,10 @@ type StatusResponse struct {
 	Problem *string `protobuf:"bytes,11,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
 	// This node's attached processes, and with `ask_processes` those of all members. Absent if none of these nodes is
 	// known to run with `--attach`, and on nodes before 0.5.0.
-	Attach        *AttachReport `protobuf:"bytes,12,opt,name=attach,proto3,oneof" json:"attach,omitempty"`
+	Attach *AttachReport `protobuf:"bytes,12,opt,name=attach,proto3,oneof" json:"attach,omitempty"`
+	// The handlers that only some processes of the cluster have, the worst first. Maximum 5. Members that do not respond
+	// or run a release before 0.7.0 are not compared. Empty without `ask_processes`, and on such nodes.
+	HandlerGaps   []*HandlerGap `protobuf:"bytes,13,rep,name=handler_gaps,json=handlerGaps,proto3" json:"handler_gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -355,6 +358,86 @@ func (x *StatusResponse) GetAttach() *AttachReport {
 	return nil
 }
 
+func (x *StatusResponse) GetHandlerGaps() []*HandlerGap {
+	if x != nil {
+		return x.HandlerGaps
+	}
+	return nil
+}
+
+// Handlers that some processes lack, although they have the same role as others that have them.
+type HandlerGap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `keys`, `leadership` or `broadcasts`.
+	Role string `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// The likely cause. `services`: two services share the cluster. `rollout`: the processes have differed for less than
+	// 15 minutes. `lasting`: they have differed for longer.
+	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	// Says which processes lack what. It names the first few, and counts the rest.
+	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	Fix           string `protobuf:"bytes,4,opt,name=fix,proto3" json:"fix,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandlerGap) Reset() {
+	*x = HandlerGap{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandlerGap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandlerGap) ProtoMessage() {}
+
+func (x *HandlerGap) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandlerGap.ProtoReflect.Descriptor instead.
+func (*HandlerGap) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *HandlerGap) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *HandlerGap) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *HandlerGap) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *HandlerGap) GetFix() string {
+	if x != nil {
+		return x.Fix
+	}
+	return ""
+}
+
 // The processes that are attached to nodes.
 type AttachReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -368,7 +451,7 @@ type AttachReport struct {
 
 func (x *AttachReport) Reset() {
 	*x = AttachReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +463,7 @@ func (x *AttachReport) String() string {
 func (*AttachReport) ProtoMessage() {}
 
 func (x *AttachReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +476,7 @@ func (x *AttachReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachReport.ProtoReflect.Descriptor instead.
 func (*AttachReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{2}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *AttachReport) GetNodes() []*NodeProcesses {
@@ -426,7 +509,7 @@ type NodeProcesses struct {
 
 func (x *NodeProcesses) Reset() {
 	*x = NodeProcesses{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -438,7 +521,7 @@ func (x *NodeProcesses) String() string {
 func (*NodeProcesses) ProtoMessage() {}
 
 func (x *NodeProcesses) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -451,7 +534,7 @@ func (x *NodeProcesses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeProcesses.ProtoReflect.Descriptor instead.
 func (*NodeProcesses) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{3}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *NodeProcesses) GetAddress() string {
@@ -501,7 +584,7 @@ type HandlerFailure struct {
 
 func (x *HandlerFailure) Reset() {
 	*x = HandlerFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +596,7 @@ func (x *HandlerFailure) String() string {
 func (*HandlerFailure) ProtoMessage() {}
 
 func (x *HandlerFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +609,7 @@ func (x *HandlerFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerFailure.ProtoReflect.Descriptor instead.
 func (*HandlerFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{4}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *HandlerFailure) GetKind() string {
@@ -579,7 +662,7 @@ type ProcessStatus struct {
 
 func (x *ProcessStatus) Reset() {
 	*x = ProcessStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +674,7 @@ func (x *ProcessStatus) String() string {
 func (*ProcessStatus) ProtoMessage() {}
 
 func (x *ProcessStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +687,7 @@ func (x *ProcessStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessStatus.ProtoReflect.Descriptor instead.
 func (*ProcessStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{5}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ProcessStatus) GetName() string {
@@ -639,7 +722,7 @@ type ClusterReport struct {
 
 func (x *ClusterReport) Reset() {
 	*x = ClusterReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -651,7 +734,7 @@ func (x *ClusterReport) String() string {
 func (*ClusterReport) ProtoMessage() {}
 
 func (x *ClusterReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -664,7 +747,7 @@ func (x *ClusterReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterReport.ProtoReflect.Descriptor instead.
 func (*ClusterReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{6}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ClusterReport) GetNodes() []*NodeReport {
@@ -694,7 +777,7 @@ type NodeReport struct {
 
 func (x *NodeReport) Reset() {
 	*x = NodeReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -706,7 +789,7 @@ func (x *NodeReport) String() string {
 func (*NodeReport) ProtoMessage() {}
 
 func (x *NodeReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -719,7 +802,7 @@ func (x *NodeReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeReport.ProtoReflect.Descriptor instead.
 func (*NodeReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{7}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *NodeReport) GetAddress() string {
@@ -781,7 +864,7 @@ type NodeCondition struct {
 
 func (x *NodeCondition) Reset() {
 	*x = NodeCondition{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +876,7 @@ func (x *NodeCondition) String() string {
 func (*NodeCondition) ProtoMessage() {}
 
 func (x *NodeCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +889,7 @@ func (x *NodeCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeCondition.ProtoReflect.Descriptor instead.
 func (*NodeCondition) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{8}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *NodeCondition) GetRelease() string {
@@ -879,7 +962,7 @@ type NodeRole struct {
 
 func (x *NodeRole) Reset() {
 	*x = NodeRole{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +974,7 @@ func (x *NodeRole) String() string {
 func (*NodeRole) ProtoMessage() {}
 
 func (x *NodeRole) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +987,7 @@ func (x *NodeRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRole.ProtoReflect.Descriptor instead.
 func (*NodeRole) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{9}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *NodeRole) GetPassive() bool {
@@ -940,7 +1023,7 @@ type ProcessLimits struct {
 
 func (x *ProcessLimits) Reset() {
 	*x = ProcessLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1035,7 @@ func (x *ProcessLimits) String() string {
 func (*ProcessLimits) ProtoMessage() {}
 
 func (x *ProcessLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1048,7 @@ func (x *ProcessLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessLimits.ProtoReflect.Descriptor instead.
 func (*ProcessLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{10}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ProcessLimits) GetMemoryLimitBytes() uint64 {
@@ -1027,7 +1110,7 @@ type NodeSettings struct {
 
 func (x *NodeSettings) Reset() {
 	*x = NodeSettings{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1122,7 @@ func (x *NodeSettings) String() string {
 func (*NodeSettings) ProtoMessage() {}
 
 func (x *NodeSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1135,7 @@ func (x *NodeSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSettings.ProtoReflect.Descriptor instead.
 func (*NodeSettings) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{11}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NodeSettings) GetStore() string {
@@ -1110,7 +1193,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1205,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1218,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{12}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MemberStatus) GetAddress() string {
@@ -1192,7 +1275,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1204,7 +1287,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1217,7 +1300,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{13}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WatchMembersRequest) GetParticipantsOnly() bool {
@@ -1244,7 +1327,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1339,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1352,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{14}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WatchMembersResponse) GetMembers() []*MemberStatus {
@@ -1313,7 +1396,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1325,7 +1408,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1338,7 +1421,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{15}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PutRequest) GetKey() string {
@@ -1411,7 +1494,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1506,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1519,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{16}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Fence) GetName() string {
@@ -1467,7 +1550,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1479,7 +1562,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1492,7 +1575,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{17}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutResponse) GetId() string {
@@ -1541,7 +1624,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1636,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1649,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{18}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TransactRequest) GetConditions() []*KeyCondition {
@@ -1636,7 +1719,7 @@ type KeyCondition struct {
 
 func (x *KeyCondition) Reset() {
 	*x = KeyCondition{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1648,7 +1731,7 @@ func (x *KeyCondition) String() string {
 func (*KeyCondition) ProtoMessage() {}
 
 func (x *KeyCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1661,7 +1744,7 @@ func (x *KeyCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyCondition.ProtoReflect.Descriptor instead.
 func (*KeyCondition) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{19}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *KeyCondition) GetKey() string {
@@ -1698,7 +1781,7 @@ type KeyPut struct {
 
 func (x *KeyPut) Reset() {
 	*x = KeyPut{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1793,7 @@ func (x *KeyPut) String() string {
 func (*KeyPut) ProtoMessage() {}
 
 func (x *KeyPut) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1806,7 @@ func (x *KeyPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPut.ProtoReflect.Descriptor instead.
 func (*KeyPut) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{20}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *KeyPut) GetKey() string {
@@ -1768,7 +1851,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1863,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1876,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{21}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TransactResponse) GetId() string {
@@ -1839,7 +1922,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +1934,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +1947,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{22}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteRequest) GetKey() string {
@@ -1932,7 +2015,7 @@ type DeleteResponse struct {
 
 func (x *DeleteResponse) Reset() {
 	*x = DeleteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2027,7 @@ func (x *DeleteResponse) String() string {
 func (*DeleteResponse) ProtoMessage() {}
 
 func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2040,7 @@ func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResponse.ProtoReflect.Descriptor instead.
 func (*DeleteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{23}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteResponse) GetId() string {
@@ -2004,7 +2087,7 @@ type PurgeRequest struct {
 
 func (x *PurgeRequest) Reset() {
 	*x = PurgeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2099,7 @@ func (x *PurgeRequest) String() string {
 func (*PurgeRequest) ProtoMessage() {}
 
 func (x *PurgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2112,7 @@ func (x *PurgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeRequest.ProtoReflect.Descriptor instead.
 func (*PurgeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{24}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PurgeRequest) GetKey() string {
@@ -2094,7 +2177,7 @@ type PurgeResponse struct {
 
 func (x *PurgeResponse) Reset() {
 	*x = PurgeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2189,7 @@ func (x *PurgeResponse) String() string {
 func (*PurgeResponse) ProtoMessage() {}
 
 func (x *PurgeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2202,7 @@ func (x *PurgeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResponse.ProtoReflect.Descriptor instead.
 func (*PurgeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{25}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PurgeResponse) GetId() string {
@@ -2168,7 +2251,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2263,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2276,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{26}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetRequest) GetKey() string {
@@ -2230,7 +2313,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2325,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2338,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{27}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetResponse) GetEntries() []*Entry {
@@ -2299,7 +2382,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2394,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2407,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{28}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Entry) GetKey() string {
@@ -2404,7 +2487,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2416,7 +2499,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2429,7 +2512,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{29}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -2469,7 +2552,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2564,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2577,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{30}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListResponse) GetEntries() []*Entry {
@@ -2532,7 +2615,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2627,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2640,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{31}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KeysRequest) GetPrefix() string {
@@ -2593,7 +2676,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2605,7 +2688,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2618,7 +2701,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{32}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeysResponse) GetKeys() []*KeyInfo {
@@ -2648,7 +2731,7 @@ type KeyInfo struct {
 
 func (x *KeyInfo) Reset() {
 	*x = KeyInfo{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2743,7 @@ func (x *KeyInfo) String() string {
 func (*KeyInfo) ProtoMessage() {}
 
 func (x *KeyInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2756,7 @@ func (x *KeyInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyInfo.ProtoReflect.Descriptor instead.
 func (*KeyInfo) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{33}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KeyInfo) GetKey() string {
@@ -2707,7 +2790,7 @@ type SendRequest struct {
 
 func (x *SendRequest) Reset() {
 	*x = SendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2719,7 +2802,7 @@ func (x *SendRequest) String() string {
 func (*SendRequest) ProtoMessage() {}
 
 func (x *SendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2732,7 +2815,7 @@ func (x *SendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendRequest.ProtoReflect.Descriptor instead.
 func (*SendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{34}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SendRequest) GetData() []byte {
@@ -2752,7 +2835,7 @@ type SendResponse struct {
 
 func (x *SendResponse) Reset() {
 	*x = SendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2764,7 +2847,7 @@ func (x *SendResponse) String() string {
 func (*SendResponse) ProtoMessage() {}
 
 func (x *SendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2777,7 +2860,7 @@ func (x *SendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResponse.ProtoReflect.Descriptor instead.
 func (*SendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{35}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SendResponse) GetData() []byte {
@@ -2796,7 +2879,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2808,7 +2891,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2821,7 +2904,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{36}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnerRequest) GetKey() string {
@@ -2853,7 +2936,7 @@ type OwnerResponse struct {
 
 func (x *OwnerResponse) Reset() {
 	*x = OwnerResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +2948,7 @@ func (x *OwnerResponse) String() string {
 func (*OwnerResponse) ProtoMessage() {}
 
 func (x *OwnerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +2961,7 @@ func (x *OwnerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerResponse.ProtoReflect.Descriptor instead.
 func (*OwnerResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{37}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OwnerResponse) GetOwner() string {
@@ -2937,7 +3020,7 @@ type SendToOwnerRequest struct {
 
 func (x *SendToOwnerRequest) Reset() {
 	*x = SendToOwnerRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2949,7 +3032,7 @@ func (x *SendToOwnerRequest) String() string {
 func (*SendToOwnerRequest) ProtoMessage() {}
 
 func (x *SendToOwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2962,7 +3045,7 @@ func (x *SendToOwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendToOwnerRequest.ProtoReflect.Descriptor instead.
 func (*SendToOwnerRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{38}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SendToOwnerRequest) GetKey() string {
@@ -2996,7 +3079,7 @@ type SendToOwnerResponse struct {
 
 func (x *SendToOwnerResponse) Reset() {
 	*x = SendToOwnerResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3008,7 +3091,7 @@ func (x *SendToOwnerResponse) String() string {
 func (*SendToOwnerResponse) ProtoMessage() {}
 
 func (x *SendToOwnerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3021,7 +3104,7 @@ func (x *SendToOwnerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendToOwnerResponse.ProtoReflect.Descriptor instead.
 func (*SendToOwnerResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{39}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SendToOwnerResponse) GetData() []byte {
@@ -3045,7 +3128,7 @@ type BroadcastRequest struct {
 
 func (x *BroadcastRequest) Reset() {
 	*x = BroadcastRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3057,7 +3140,7 @@ func (x *BroadcastRequest) String() string {
 func (*BroadcastRequest) ProtoMessage() {}
 
 func (x *BroadcastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3070,7 +3153,7 @@ func (x *BroadcastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastRequest.ProtoReflect.Descriptor instead.
 func (*BroadcastRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{40}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *BroadcastRequest) GetData() []byte {
@@ -3109,7 +3192,7 @@ type BroadcastResponse struct {
 
 func (x *BroadcastResponse) Reset() {
 	*x = BroadcastResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3121,7 +3204,7 @@ func (x *BroadcastResponse) String() string {
 func (*BroadcastResponse) ProtoMessage() {}
 
 func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3134,7 +3217,7 @@ func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastResponse.ProtoReflect.Descriptor instead.
 func (*BroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{41}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *BroadcastResponse) GetNode() string {
@@ -3200,7 +3283,7 @@ type StreamToLeaderRequest struct {
 
 func (x *StreamToLeaderRequest) Reset() {
 	*x = StreamToLeaderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3295,7 @@ func (x *StreamToLeaderRequest) String() string {
 func (*StreamToLeaderRequest) ProtoMessage() {}
 
 func (x *StreamToLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3308,7 @@ func (x *StreamToLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamToLeaderRequest.ProtoReflect.Descriptor instead.
 func (*StreamToLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{42}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StreamToLeaderRequest) GetPart() isStreamToLeaderRequest_Part {
@@ -3282,7 +3365,7 @@ type StreamToLeaderOpen struct {
 
 func (x *StreamToLeaderOpen) Reset() {
 	*x = StreamToLeaderOpen{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3294,7 +3377,7 @@ func (x *StreamToLeaderOpen) String() string {
 func (*StreamToLeaderOpen) ProtoMessage() {}
 
 func (x *StreamToLeaderOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3307,7 +3390,7 @@ func (x *StreamToLeaderOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamToLeaderOpen.ProtoReflect.Descriptor instead.
 func (*StreamToLeaderOpen) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{43}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StreamToLeaderOpen) GetMetadata() map[string]string {
@@ -3327,7 +3410,7 @@ type StreamToLeaderResponse struct {
 
 func (x *StreamToLeaderResponse) Reset() {
 	*x = StreamToLeaderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3339,7 +3422,7 @@ func (x *StreamToLeaderResponse) String() string {
 func (*StreamToLeaderResponse) ProtoMessage() {}
 
 func (x *StreamToLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3352,7 +3435,7 @@ func (x *StreamToLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamToLeaderResponse.ProtoReflect.Descriptor instead.
 func (*StreamToLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{44}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StreamToLeaderResponse) GetData() []byte {
@@ -3375,7 +3458,7 @@ type StreamBroadcastRequest struct {
 
 func (x *StreamBroadcastRequest) Reset() {
 	*x = StreamBroadcastRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3387,7 +3470,7 @@ func (x *StreamBroadcastRequest) String() string {
 func (*StreamBroadcastRequest) ProtoMessage() {}
 
 func (x *StreamBroadcastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3400,7 +3483,7 @@ func (x *StreamBroadcastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBroadcastRequest.ProtoReflect.Descriptor instead.
 func (*StreamBroadcastRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{45}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StreamBroadcastRequest) GetPart() isStreamBroadcastRequest_Part {
@@ -3461,7 +3544,7 @@ type StreamBroadcastOpen struct {
 
 func (x *StreamBroadcastOpen) Reset() {
 	*x = StreamBroadcastOpen{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3473,7 +3556,7 @@ func (x *StreamBroadcastOpen) String() string {
 func (*StreamBroadcastOpen) ProtoMessage() {}
 
 func (x *StreamBroadcastOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3486,7 +3569,7 @@ func (x *StreamBroadcastOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBroadcastOpen.ProtoReflect.Descriptor instead.
 func (*StreamBroadcastOpen) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{46}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *StreamBroadcastOpen) GetMetadata() map[string]string {
@@ -3525,7 +3608,7 @@ type StreamBroadcastResponse struct {
 
 func (x *StreamBroadcastResponse) Reset() {
 	*x = StreamBroadcastResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3620,7 @@ func (x *StreamBroadcastResponse) String() string {
 func (*StreamBroadcastResponse) ProtoMessage() {}
 
 func (x *StreamBroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3633,7 @@ func (x *StreamBroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBroadcastResponse.ProtoReflect.Descriptor instead.
 func (*StreamBroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{47}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *StreamBroadcastResponse) GetNode() string {
@@ -3614,7 +3697,7 @@ type StreamFailure struct {
 
 func (x *StreamFailure) Reset() {
 	*x = StreamFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3626,7 +3709,7 @@ func (x *StreamFailure) String() string {
 func (*StreamFailure) ProtoMessage() {}
 
 func (x *StreamFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3639,7 +3722,7 @@ func (x *StreamFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFailure.ProtoReflect.Descriptor instead.
 func (*StreamFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{48}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *StreamFailure) GetCode() string {
@@ -3670,7 +3753,7 @@ type WatchLogRequest struct {
 
 func (x *WatchLogRequest) Reset() {
 	*x = WatchLogRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3682,7 +3765,7 @@ func (x *WatchLogRequest) String() string {
 func (*WatchLogRequest) ProtoMessage() {}
 
 func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3695,7 +3778,7 @@ func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogRequest.ProtoReflect.Descriptor instead.
 func (*WatchLogRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{49}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WatchLogRequest) GetKey() string {
@@ -3729,7 +3812,7 @@ type WatchLogResponse struct {
 
 func (x *WatchLogResponse) Reset() {
 	*x = WatchLogResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3741,7 +3824,7 @@ func (x *WatchLogResponse) String() string {
 func (*WatchLogResponse) ProtoMessage() {}
 
 func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3754,7 +3837,7 @@ func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogResponse.ProtoReflect.Descriptor instead.
 func (*WatchLogResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{50}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WatchLogResponse) GetEntry() *Entry {
@@ -3781,7 +3864,7 @@ type WatchPrefixRequest struct {
 
 func (x *WatchPrefixRequest) Reset() {
 	*x = WatchPrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3876,7 @@ func (x *WatchPrefixRequest) String() string {
 func (*WatchPrefixRequest) ProtoMessage() {}
 
 func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3889,7 @@ func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixRequest.ProtoReflect.Descriptor instead.
 func (*WatchPrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{51}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WatchPrefixRequest) GetPrefix() string {
@@ -3860,7 +3943,7 @@ type WatchPrefixResponse struct {
 
 func (x *WatchPrefixResponse) Reset() {
 	*x = WatchPrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +3955,7 @@ func (x *WatchPrefixResponse) String() string {
 func (*WatchPrefixResponse) ProtoMessage() {}
 
 func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +3968,7 @@ func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixResponse.ProtoReflect.Descriptor instead.
 func (*WatchPrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{52}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WatchPrefixResponse) GetEntries() []*Entry {
@@ -3948,7 +4031,7 @@ type PublishRequest struct {
 
 func (x *PublishRequest) Reset() {
 	*x = PublishRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3960,7 +4043,7 @@ func (x *PublishRequest) String() string {
 func (*PublishRequest) ProtoMessage() {}
 
 func (x *PublishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3973,7 +4056,7 @@ func (x *PublishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishRequest.ProtoReflect.Descriptor instead.
 func (*PublishRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PublishRequest) GetMessages() []*TopicMessage {
@@ -4009,7 +4092,7 @@ type TopicMessage struct {
 
 func (x *TopicMessage) Reset() {
 	*x = TopicMessage{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4104,7 @@ func (x *TopicMessage) String() string {
 func (*TopicMessage) ProtoMessage() {}
 
 func (x *TopicMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4117,7 @@ func (x *TopicMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicMessage.ProtoReflect.Descriptor instead.
 func (*TopicMessage) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TopicMessage) GetTopic() string {
@@ -4059,7 +4142,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4154,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4167,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
 }
 
 type SubscribeRequest struct {
@@ -4098,7 +4181,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4193,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4206,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SubscribeRequest) GetTopic() string {
@@ -4152,7 +4235,7 @@ type SubscribeResponse struct {
 
 func (x *SubscribeResponse) Reset() {
 	*x = SubscribeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4164,7 +4247,7 @@ func (x *SubscribeResponse) String() string {
 func (*SubscribeResponse) ProtoMessage() {}
 
 func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4177,7 +4260,7 @@ func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeResponse.ProtoReflect.Descriptor instead.
 func (*SubscribeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SubscribeResponse) GetGap() bool {
@@ -4204,7 +4287,7 @@ type WatchFeedRequest struct {
 
 func (x *WatchFeedRequest) Reset() {
 	*x = WatchFeedRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4216,7 +4299,7 @@ func (x *WatchFeedRequest) String() string {
 func (*WatchFeedRequest) ProtoMessage() {}
 
 func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4229,7 +4312,7 @@ func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchFeedRequest.ProtoReflect.Descriptor instead.
 func (*WatchFeedRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WatchFeedRequest) GetAdd() []*FeedItem {
@@ -4259,7 +4342,7 @@ type WatchFeedResponse struct {
 
 func (x *WatchFeedResponse) Reset() {
 	*x = WatchFeedResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4271,7 +4354,7 @@ func (x *WatchFeedResponse) String() string {
 func (*WatchFeedResponse) ProtoMessage() {}
 
 func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4284,7 +4367,7 @@ func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchFeedResponse.ProtoReflect.Descriptor instead.
 func (*WatchFeedResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WatchFeedResponse) GetIds() []uint32 {
@@ -4409,7 +4492,7 @@ type FeedItemsOpened struct {
 
 func (x *FeedItemsOpened) Reset() {
 	*x = FeedItemsOpened{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4421,7 +4504,7 @@ func (x *FeedItemsOpened) String() string {
 func (*FeedItemsOpened) ProtoMessage() {}
 
 func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4434,7 +4517,7 @@ func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedItemsOpened.ProtoReflect.Descriptor instead.
 func (*FeedItemsOpened) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
 }
 
 // The error with which an item's own stream would have ended.
@@ -4448,7 +4531,7 @@ type FeedFailure struct {
 
 func (x *FeedFailure) Reset() {
 	*x = FeedFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4460,7 +4543,7 @@ func (x *FeedFailure) String() string {
 func (*FeedFailure) ProtoMessage() {}
 
 func (x *FeedFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4473,7 +4556,7 @@ func (x *FeedFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedFailure.ProtoReflect.Descriptor instead.
 func (*FeedFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *FeedFailure) GetMessage() string {
@@ -4511,7 +4594,7 @@ type FeedItem struct {
 
 func (x *FeedItem) Reset() {
 	*x = FeedItem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4523,7 +4606,7 @@ func (x *FeedItem) String() string {
 func (*FeedItem) ProtoMessage() {}
 
 func (x *FeedItem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4536,7 +4619,7 @@ func (x *FeedItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedItem.ProtoReflect.Descriptor instead.
 func (*FeedItem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *FeedItem) GetId() uint32 {
@@ -4616,7 +4699,7 @@ type ChangeFeedRequest struct {
 
 func (x *ChangeFeedRequest) Reset() {
 	*x = ChangeFeedRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4628,7 +4711,7 @@ func (x *ChangeFeedRequest) String() string {
 func (*ChangeFeedRequest) ProtoMessage() {}
 
 func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4641,7 +4724,7 @@ func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeFeedRequest.ProtoReflect.Descriptor instead.
 func (*ChangeFeedRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ChangeFeedRequest) GetFeed() string {
@@ -4673,7 +4756,7 @@ type ChangeFeedResponse struct {
 
 func (x *ChangeFeedResponse) Reset() {
 	*x = ChangeFeedResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4685,7 +4768,7 @@ func (x *ChangeFeedResponse) String() string {
 func (*ChangeFeedResponse) ProtoMessage() {}
 
 func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4698,7 +4781,7 @@ func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeFeedResponse.ProtoReflect.Descriptor instead.
 func (*ChangeFeedResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
 }
 
 type HoldLockRequest struct {
@@ -4721,7 +4804,7 @@ type HoldLockRequest struct {
 
 func (x *HoldLockRequest) Reset() {
 	*x = HoldLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4733,7 +4816,7 @@ func (x *HoldLockRequest) String() string {
 func (*HoldLockRequest) ProtoMessage() {}
 
 func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4746,7 +4829,7 @@ func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockRequest.ProtoReflect.Descriptor instead.
 func (*HoldLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *HoldLockRequest) GetName() string {
@@ -4800,7 +4883,7 @@ type HoldLockResponse struct {
 
 func (x *HoldLockResponse) Reset() {
 	*x = HoldLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4812,7 +4895,7 @@ func (x *HoldLockResponse) String() string {
 func (*HoldLockResponse) ProtoMessage() {}
 
 func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4825,7 +4908,7 @@ func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockResponse.ProtoReflect.Descriptor instead.
 func (*HoldLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *HoldLockResponse) GetToken() string {
@@ -4862,7 +4945,7 @@ type HoldSemaphoreRequest struct {
 
 func (x *HoldSemaphoreRequest) Reset() {
 	*x = HoldSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4874,7 +4957,7 @@ func (x *HoldSemaphoreRequest) String() string {
 func (*HoldSemaphoreRequest) ProtoMessage() {}
 
 func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4887,7 +4970,7 @@ func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *HoldSemaphoreRequest) GetName() string {
@@ -4940,7 +5023,7 @@ type HoldSemaphoreResponse struct {
 
 func (x *HoldSemaphoreResponse) Reset() {
 	*x = HoldSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5035,7 @@ func (x *HoldSemaphoreResponse) String() string {
 func (*HoldSemaphoreResponse) ProtoMessage() {}
 
 func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5048,7 @@ func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *HoldSemaphoreResponse) GetOwner() string {
@@ -4992,7 +5075,7 @@ type KeepHoldRequest struct {
 
 func (x *KeepHoldRequest) Reset() {
 	*x = KeepHoldRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5087,7 @@ func (x *KeepHoldRequest) String() string {
 func (*KeepHoldRequest) ProtoMessage() {}
 
 func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5100,7 @@ func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldRequest.ProtoReflect.Descriptor instead.
 func (*KeepHoldRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *KeepHoldRequest) GetHold() string {
@@ -5038,7 +5121,7 @@ type KeepHoldResponse struct {
 
 func (x *KeepHoldResponse) Reset() {
 	*x = KeepHoldResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5050,7 +5133,7 @@ func (x *KeepHoldResponse) String() string {
 func (*KeepHoldResponse) ProtoMessage() {}
 
 func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5063,7 +5146,7 @@ func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldResponse.ProtoReflect.Descriptor instead.
 func (*KeepHoldResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *KeepHoldResponse) GetLease() *durationpb.Duration {
@@ -5097,7 +5180,7 @@ type AcquireLockRequest struct {
 
 func (x *AcquireLockRequest) Reset() {
 	*x = AcquireLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5192,7 @@ func (x *AcquireLockRequest) String() string {
 func (*AcquireLockRequest) ProtoMessage() {}
 
 func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5205,7 @@ func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockRequest.ProtoReflect.Descriptor instead.
 func (*AcquireLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AcquireLockRequest) GetName() string {
@@ -5188,7 +5271,7 @@ type AcquireLockResponse struct {
 
 func (x *AcquireLockResponse) Reset() {
 	*x = AcquireLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5200,7 +5283,7 @@ func (x *AcquireLockResponse) String() string {
 func (*AcquireLockResponse) ProtoMessage() {}
 
 func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5213,7 +5296,7 @@ func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockResponse.ProtoReflect.Descriptor instead.
 func (*AcquireLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AcquireLockResponse) GetToken() string {
@@ -5241,7 +5324,7 @@ type ReleaseLockRequest struct {
 
 func (x *ReleaseLockRequest) Reset() {
 	*x = ReleaseLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5253,7 +5336,7 @@ func (x *ReleaseLockRequest) String() string {
 func (*ReleaseLockRequest) ProtoMessage() {}
 
 func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5266,7 +5349,7 @@ func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ReleaseLockRequest) GetName() string {
@@ -5293,7 +5376,7 @@ type ReleaseLockResponse struct {
 
 func (x *ReleaseLockResponse) Reset() {
 	*x = ReleaseLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5305,7 +5388,7 @@ func (x *ReleaseLockResponse) String() string {
 func (*ReleaseLockResponse) ProtoMessage() {}
 
 func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5318,7 +5401,7 @@ func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ReleaseLockResponse) GetReleased() bool {
@@ -5356,7 +5439,7 @@ type AcquireSemaphoreRequest struct {
 
 func (x *AcquireSemaphoreRequest) Reset() {
 	*x = AcquireSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5368,7 +5451,7 @@ func (x *AcquireSemaphoreRequest) String() string {
 func (*AcquireSemaphoreRequest) ProtoMessage() {}
 
 func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5381,7 +5464,7 @@ func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AcquireSemaphoreRequest) GetName() string {
@@ -5446,7 +5529,7 @@ type AcquireSemaphoreResponse struct {
 
 func (x *AcquireSemaphoreResponse) Reset() {
 	*x = AcquireSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5458,7 +5541,7 @@ func (x *AcquireSemaphoreResponse) String() string {
 func (*AcquireSemaphoreResponse) ProtoMessage() {}
 
 func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5471,7 +5554,7 @@ func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AcquireSemaphoreResponse) GetOwner() string {
@@ -5502,7 +5585,7 @@ type ReleaseSemaphoreRequest struct {
 
 func (x *ReleaseSemaphoreRequest) Reset() {
 	*x = ReleaseSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5514,7 +5597,7 @@ func (x *ReleaseSemaphoreRequest) String() string {
 func (*ReleaseSemaphoreRequest) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5527,7 +5610,7 @@ func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ReleaseSemaphoreRequest) GetName() string {
@@ -5561,7 +5644,7 @@ type ReleaseSemaphoreResponse struct {
 
 func (x *ReleaseSemaphoreResponse) Reset() {
 	*x = ReleaseSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5573,7 +5656,7 @@ func (x *ReleaseSemaphoreResponse) String() string {
 func (*ReleaseSemaphoreResponse) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5586,7 +5669,7 @@ func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ReleaseSemaphoreResponse) GetReleased() bool {
@@ -5606,7 +5689,7 @@ type CancelWaitRequest struct {
 
 func (x *CancelWaitRequest) Reset() {
 	*x = CancelWaitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5618,7 +5701,7 @@ func (x *CancelWaitRequest) String() string {
 func (*CancelWaitRequest) ProtoMessage() {}
 
 func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5631,7 +5714,7 @@ func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitRequest.ProtoReflect.Descriptor instead.
 func (*CancelWaitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CancelWaitRequest) GetWaitId() string {
@@ -5649,7 +5732,7 @@ type CancelWaitResponse struct {
 
 func (x *CancelWaitResponse) Reset() {
 	*x = CancelWaitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5661,7 +5744,7 @@ func (x *CancelWaitResponse) String() string {
 func (*CancelWaitResponse) ProtoMessage() {}
 
 func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5674,7 +5757,7 @@ func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitResponse.ProtoReflect.Descriptor instead.
 func (*CancelWaitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
 }
 
 type ClaimsRequest struct {
@@ -5687,7 +5770,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5782,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +5795,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ClaimsRequest) GetName() string {
@@ -5738,7 +5821,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5750,7 +5833,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5763,7 +5846,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ClaimsResponse) GetLeaseLeft() *durationpb.Duration {
@@ -5819,7 +5902,7 @@ type ClaimStatus struct {
 
 func (x *ClaimStatus) Reset() {
 	*x = ClaimStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5831,7 +5914,7 @@ func (x *ClaimStatus) String() string {
 func (*ClaimStatus) ProtoMessage() {}
 
 func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5844,7 +5927,7 @@ func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimStatus.ProtoReflect.Descriptor instead.
 func (*ClaimStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ClaimStatus) GetName() string {
@@ -5924,7 +6007,7 @@ type Claimant struct {
 
 func (x *Claimant) Reset() {
 	*x = Claimant{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5936,7 +6019,7 @@ func (x *Claimant) String() string {
 func (*Claimant) ProtoMessage() {}
 
 func (x *Claimant) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5949,7 +6032,7 @@ func (x *Claimant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claimant.ProtoReflect.Descriptor instead.
 func (*Claimant) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Claimant) GetNode() string {
@@ -6005,7 +6088,7 @@ type RevokeLockRequest struct {
 
 func (x *RevokeLockRequest) Reset() {
 	*x = RevokeLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6017,7 +6100,7 @@ func (x *RevokeLockRequest) String() string {
 func (*RevokeLockRequest) ProtoMessage() {}
 
 func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6030,7 +6113,7 @@ func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockRequest.ProtoReflect.Descriptor instead.
 func (*RevokeLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RevokeLockRequest) GetName() string {
@@ -6059,7 +6142,7 @@ type RevokeLockResponse struct {
 
 func (x *RevokeLockResponse) Reset() {
 	*x = RevokeLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6071,7 +6154,7 @@ func (x *RevokeLockResponse) String() string {
 func (*RevokeLockResponse) ProtoMessage() {}
 
 func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6084,7 +6167,7 @@ func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockResponse.ProtoReflect.Descriptor instead.
 func (*RevokeLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RevokeLockResponse) GetHolder() *Claimant {
@@ -6113,7 +6196,7 @@ type RevokePermitRequest struct {
 
 func (x *RevokePermitRequest) Reset() {
 	*x = RevokePermitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6125,7 +6208,7 @@ func (x *RevokePermitRequest) String() string {
 func (*RevokePermitRequest) ProtoMessage() {}
 
 func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6138,7 +6221,7 @@ func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RevokePermitRequest) GetName() string {
@@ -6167,7 +6250,7 @@ type RevokePermitResponse struct {
 
 func (x *RevokePermitResponse) Reset() {
 	*x = RevokePermitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6179,7 +6262,7 @@ func (x *RevokePermitResponse) String() string {
 func (*RevokePermitResponse) ProtoMessage() {}
 
 func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6192,7 +6275,7 @@ func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RevokePermitResponse) GetHolder() *Claimant {
@@ -6222,7 +6305,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6234,7 +6317,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6247,7 +6330,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -6278,7 +6361,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6290,7 +6373,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6303,7 +6386,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StepDownResponse) GetFormer() string {
@@ -6335,7 +6418,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6347,7 +6430,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6360,7 +6443,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
 }
 
 type ShardsResponse struct {
@@ -6375,7 +6458,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6387,7 +6470,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6400,7 +6483,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ShardsResponse) GetShards() uint32 {
@@ -6430,7 +6513,7 @@ type ShardOwner struct {
 
 func (x *ShardOwner) Reset() {
 	*x = ShardOwner{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6442,7 +6525,7 @@ func (x *ShardOwner) String() string {
 func (*ShardOwner) ProtoMessage() {}
 
 func (x *ShardOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6455,7 +6538,7 @@ func (x *ShardOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwner.ProtoReflect.Descriptor instead.
 func (*ShardOwner) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ShardOwner) GetAddress() string {
@@ -6480,7 +6563,7 @@ type StatePrefixesRequest struct {
 
 func (x *StatePrefixesRequest) Reset() {
 	*x = StatePrefixesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6492,7 +6575,7 @@ func (x *StatePrefixesRequest) String() string {
 func (*StatePrefixesRequest) ProtoMessage() {}
 
 func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6505,7 +6588,7 @@ func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesRequest.ProtoReflect.Descriptor instead.
 func (*StatePrefixesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 type StatePrefixesResponse struct {
@@ -6518,7 +6601,7 @@ type StatePrefixesResponse struct {
 
 func (x *StatePrefixesResponse) Reset() {
 	*x = StatePrefixesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6530,7 +6613,7 @@ func (x *StatePrefixesResponse) String() string {
 func (*StatePrefixesResponse) ProtoMessage() {}
 
 func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6543,7 +6626,7 @@ func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesResponse.ProtoReflect.Descriptor instead.
 func (*StatePrefixesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *StatePrefixesResponse) GetPrefixes() []string {
@@ -6564,7 +6647,7 @@ type AddStatePrefixRequest struct {
 
 func (x *AddStatePrefixRequest) Reset() {
 	*x = AddStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6576,7 +6659,7 @@ func (x *AddStatePrefixRequest) String() string {
 func (*AddStatePrefixRequest) ProtoMessage() {}
 
 func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6589,7 +6672,7 @@ func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AddStatePrefixRequest) GetPrefix() string {
@@ -6616,7 +6699,7 @@ type AddStatePrefixResponse struct {
 
 func (x *AddStatePrefixResponse) Reset() {
 	*x = AddStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6628,7 +6711,7 @@ func (x *AddStatePrefixResponse) String() string {
 func (*AddStatePrefixResponse) ProtoMessage() {}
 
 func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6641,7 +6724,7 @@ func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AddStatePrefixResponse) GetAdded() bool {
@@ -6660,7 +6743,7 @@ type RemoveStatePrefixRequest struct {
 
 func (x *RemoveStatePrefixRequest) Reset() {
 	*x = RemoveStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6672,7 +6755,7 @@ func (x *RemoveStatePrefixRequest) String() string {
 func (*RemoveStatePrefixRequest) ProtoMessage() {}
 
 func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6685,7 +6768,7 @@ func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RemoveStatePrefixRequest) GetPrefix() string {
@@ -6703,7 +6786,7 @@ type RemoveStatePrefixResponse struct {
 
 func (x *RemoveStatePrefixResponse) Reset() {
 	*x = RemoveStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6715,7 +6798,7 @@ func (x *RemoveStatePrefixResponse) String() string {
 func (*RemoveStatePrefixResponse) ProtoMessage() {}
 
 func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6728,7 +6811,7 @@ func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 type AlarmCountsRequest struct {
@@ -6739,7 +6822,7 @@ type AlarmCountsRequest struct {
 
 func (x *AlarmCountsRequest) Reset() {
 	*x = AlarmCountsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6751,7 +6834,7 @@ func (x *AlarmCountsRequest) String() string {
 func (*AlarmCountsRequest) ProtoMessage() {}
 
 func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6764,7 +6847,7 @@ func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmCountsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 type AlarmCountsResponse struct {
@@ -6779,7 +6862,7 @@ type AlarmCountsResponse struct {
 
 func (x *AlarmCountsResponse) Reset() {
 	*x = AlarmCountsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6791,7 +6874,7 @@ func (x *AlarmCountsResponse) String() string {
 func (*AlarmCountsResponse) ProtoMessage() {}
 
 func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6804,7 +6887,7 @@ func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmCountsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *AlarmCountsResponse) GetPrefixes() []*PrefixAlarms {
@@ -6830,14 +6913,17 @@ type PrefixAlarms struct {
 	// Number of alarms that have been due for over 10 seconds, and whose handlers do not run.
 	Late uint32 `protobuf:"varint,3,opt,name=late,proto3" json:"late,omitempty"`
 	// Number of alarms that ring no more until RetryAlarms.
-	Failed        uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	Failed uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Why alarms are late, the most frequent cause first. Alarms whose owner has not been asked yet have no cause. Empty
+	// from a leader before 0.7.0.
+	LateCauses    []*LateAlarmCause `protobuf:"bytes,5,rep,name=late_causes,json=lateCauses,proto3" json:"late_causes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PrefixAlarms) Reset() {
 	*x = PrefixAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6849,7 +6935,7 @@ func (x *PrefixAlarms) String() string {
 func (*PrefixAlarms) ProtoMessage() {}
 
 func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6862,7 +6948,7 @@ func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrefixAlarms.ProtoReflect.Descriptor instead.
 func (*PrefixAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PrefixAlarms) GetPrefix() string {
@@ -6893,6 +6979,85 @@ func (x *PrefixAlarms) GetFailed() uint32 {
 	return 0
 }
 
+func (x *PrefixAlarms) GetLateCauses() []*LateAlarmCause {
+	if x != nil {
+		return x.LateCauses
+	}
+	return nil
+}
+
+// The late alarms of a prefix that have the same cause.
+type LateAlarmCause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cause and its fix, as in the leader's log.
+	Text  string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// The key of one of these alarms.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The error that this key's owner has reported, if any.
+	Error         string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LateAlarmCause) Reset() {
+	*x = LateAlarmCause{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LateAlarmCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LateAlarmCause) ProtoMessage() {}
+
+func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LateAlarmCause.ProtoReflect.Descriptor instead.
+func (*LateAlarmCause) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+}
+
+func (x *LateAlarmCause) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *LateAlarmCause) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *LateAlarmCause) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *LateAlarmCause) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 type AlarmsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only the alarms of keys that begin with this text. Empty: all.
@@ -6909,7 +7074,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6921,7 +7086,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6934,7 +7099,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *AlarmsRequest) GetPrefix() string {
@@ -6977,7 +7142,7 @@ type AlarmsResponse struct {
 
 func (x *AlarmsResponse) Reset() {
 	*x = AlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6989,7 +7154,7 @@ func (x *AlarmsResponse) String() string {
 func (*AlarmsResponse) ProtoMessage() {}
 
 func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7002,7 +7167,7 @@ func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *AlarmsResponse) GetAlarms() []*AlarmStatus {
@@ -7037,7 +7202,7 @@ type AlarmStatus struct {
 
 func (x *AlarmStatus) Reset() {
 	*x = AlarmStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7049,7 +7214,7 @@ func (x *AlarmStatus) String() string {
 func (*AlarmStatus) ProtoMessage() {}
 
 func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7062,7 +7227,7 @@ func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmStatus.ProtoReflect.Descriptor instead.
 func (*AlarmStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *AlarmStatus) GetKey() string {
@@ -7112,7 +7277,7 @@ type RetryAlarmsRequest struct {
 
 func (x *RetryAlarmsRequest) Reset() {
 	*x = RetryAlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7124,7 +7289,7 @@ func (x *RetryAlarmsRequest) String() string {
 func (*RetryAlarmsRequest) ProtoMessage() {}
 
 func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7137,7 +7302,7 @@ func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsRequest.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RetryAlarmsRequest) GetPrefix() string {
@@ -7166,7 +7331,7 @@ type RetryAlarmsResponse struct {
 
 func (x *RetryAlarmsResponse) Reset() {
 	*x = RetryAlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7178,7 +7343,7 @@ func (x *RetryAlarmsResponse) String() string {
 func (*RetryAlarmsResponse) ProtoMessage() {}
 
 func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7191,7 +7356,7 @@ func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsResponse.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RetryAlarmsResponse) GetRetried() uint32 {
@@ -7216,7 +7381,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7228,7 +7393,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7241,7 +7406,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 type SchedulesResponse struct {
@@ -7254,7 +7419,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7266,7 +7431,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7279,7 +7444,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -7314,7 +7479,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7326,7 +7491,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7339,7 +7504,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -7424,7 +7589,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7436,7 +7601,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7449,7 +7614,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -7518,7 +7683,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7530,7 +7695,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7543,7 +7708,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -7563,7 +7728,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7575,7 +7740,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7588,7 +7753,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -7608,7 +7773,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7620,7 +7785,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7633,7 +7798,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -7653,7 +7818,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7665,7 +7830,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7678,7 +7843,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -7698,7 +7863,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7710,7 +7875,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7723,7 +7888,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -7743,7 +7908,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7755,7 +7920,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7768,7 +7933,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -7788,7 +7953,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7800,7 +7965,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7813,7 +7978,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -7833,7 +7998,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7845,7 +8010,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7858,7 +8023,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -7878,7 +8043,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7890,7 +8055,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7903,7 +8068,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -7921,7 +8086,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7933,7 +8098,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7946,7 +8111,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 type AcquireRunRequest struct {
@@ -7981,7 +8146,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7993,7 +8158,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8006,7 +8171,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -8107,7 +8272,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8119,7 +8284,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8132,7 +8297,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -8189,7 +8354,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8201,7 +8366,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8214,7 +8379,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -8244,7 +8409,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8256,7 +8421,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8269,7 +8434,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -8304,7 +8469,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8316,7 +8481,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8329,7 +8494,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -8370,7 +8535,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8382,7 +8547,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8395,7 +8560,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -8420,7 +8585,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8432,7 +8597,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8445,7 +8610,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -8483,7 +8648,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8495,7 +8660,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8508,7 +8673,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -8547,7 +8712,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8559,7 +8724,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8572,7 +8737,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -8625,7 +8790,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8637,7 +8802,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8650,7 +8815,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -8741,7 +8906,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8753,7 +8918,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8766,7 +8931,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -8794,7 +8959,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8806,7 +8971,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8819,7 +8984,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -8847,7 +9012,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8859,7 +9024,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8872,7 +9037,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -8898,7 +9063,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8910,7 +9075,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8923,7 +9088,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -8941,7 +9106,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8953,7 +9118,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8966,7 +9131,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 type SpillStatsRequest struct {
@@ -8979,7 +9144,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8991,7 +9156,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9004,7 +9169,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -9023,7 +9188,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9035,7 +9200,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9048,7 +9213,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -9068,7 +9233,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9080,7 +9245,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9093,7 +9258,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -9113,7 +9278,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9125,7 +9290,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9138,7 +9303,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -9158,7 +9323,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9170,7 +9335,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9183,7 +9348,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -9203,7 +9368,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9215,7 +9380,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9228,7 +9393,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -9248,7 +9413,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9260,7 +9425,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9273,7 +9438,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -9293,7 +9458,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9305,7 +9470,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9318,7 +9483,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -9347,7 +9512,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9359,7 +9524,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9372,7 +9537,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -9427,7 +9592,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9439,7 +9604,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9452,7 +9617,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -9536,7 +9701,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9548,7 +9713,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9561,7 +9726,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -9599,7 +9764,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9611,7 +9776,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9624,7 +9789,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -9650,7 +9815,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9662,7 +9827,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9675,7 +9840,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -9703,7 +9868,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9715,7 +9880,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9728,7 +9893,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -9794,7 +9959,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9806,7 +9971,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9819,7 +9984,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -9913,7 +10078,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9925,7 +10090,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9938,7 +10103,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -10001,7 +10166,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10013,7 +10178,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10026,7 +10191,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -10075,7 +10240,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10087,7 +10252,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10100,7 +10265,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -10151,7 +10316,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10163,7 +10328,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10176,7 +10341,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -10215,7 +10380,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10227,7 +10392,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10240,7 +10405,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -10300,7 +10465,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10312,7 +10477,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10325,7 +10490,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -10367,7 +10532,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10379,7 +10544,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10392,7 +10557,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -10466,7 +10631,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10478,7 +10643,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10491,7 +10656,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -10611,7 +10776,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10623,7 +10788,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10636,7 +10801,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -10695,7 +10860,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10707,7 +10872,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10720,7 +10885,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *StepChange) GetState() string {
@@ -10771,7 +10936,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10783,7 +10948,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10796,7 +10961,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Rejection) GetCode() string {
@@ -10825,7 +10990,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10837,7 +11002,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10850,7 +11015,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -10889,7 +11054,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10901,7 +11066,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10914,7 +11079,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -11005,7 +11170,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11017,7 +11182,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11030,7 +11195,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 type DetachRequest struct {
@@ -11045,7 +11210,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11057,7 +11222,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11070,7 +11235,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -11095,7 +11260,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11107,7 +11272,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11120,7 +11285,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 type LookUpSharderRequest struct {
@@ -11136,7 +11301,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11148,7 +11313,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11161,7 +11326,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -11195,7 +11360,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11207,7 +11372,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11220,7 +11385,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -11258,7 +11423,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11270,7 +11435,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11283,7 +11448,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -11362,7 +11527,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11374,7 +11539,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11387,7 +11552,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -11418,7 +11583,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\rask_processes\x18\x04 \x01(\bH\x02R\faskProcesses\x88\x01\x01B\x0f\n" +
 	"\r_ask_log_timeB\x10\n" +
 	"\x0e_ask_readinessB\x10\n" +
-	"\x0e_ask_processes\"\xf2\x03\n" +
+	"\x0e_ask_processes\"\xae\x04\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -11433,10 +11598,17 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\blog_time\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\alogTime\x12\x1d\n" +
 	"\aproblem\x18\v \x01(\tH\x00R\aproblem\x88\x01\x01\x126\n" +
-	"\x06attach\x18\f \x01(\v2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01B\n" +
+	"\x06attach\x18\f \x01(\v2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n" +
+	"\fhandler_gaps\x18\r \x03(\v2\x17.hedgerow.v1.HandlerGapR\vhandlerGapsB\n" +
 	"\n" +
 	"\b_problemB\t\n" +
-	"\a_attach\"r\n" +
+	"\a_attach\"b\n" +
+	"\n" +
+	"HandlerGap\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n" +
+	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x10\n" +
+	"\x03fix\x18\x04 \x01(\tR\x03fix\"r\n" +
 	"\fAttachReport\x120\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n" +
 	"\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner\"\xe6\x01\n" +
@@ -11896,12 +12068,19 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x12AlarmCountsRequest\"f\n" +
 	"\x13AlarmCountsResponse\x125\n" +
 	"\bprefixes\x18\x01 \x03(\v2\x19.hedgerow.v1.PrefixAlarmsR\bprefixes\x12\x18\n" +
-	"\apartial\x18\x02 \x01(\bR\apartial\"l\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"\xaa\x01\n" +
 	"\fPrefixAlarms\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n" +
 	"\apending\x18\x02 \x01(\rR\apending\x12\x12\n" +
 	"\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n" +
-	"\x06failed\x18\x04 \x01(\rR\x06failed\"\x84\x01\n" +
+	"\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n" +
+	"\vlate_causes\x18\x05 \x03(\v2\x1b.hedgerow.v1.LateAlarmCauseR\n" +
+	"lateCauses\"b\n" +
+	"\x0eLateAlarmCause\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"\x84\x01\n" +
 	"\rAlarmsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n" +
 	"\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n" +
@@ -12341,464 +12520,468 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 176)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 178)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                   // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                 // 1: hedgerow.v1.DeliveryKind
 	(*StatusRequest)(nil),             // 2: hedgerow.v1.StatusRequest
 	(*StatusResponse)(nil),            // 3: hedgerow.v1.StatusResponse
-	(*AttachReport)(nil),              // 4: hedgerow.v1.AttachReport
-	(*NodeProcesses)(nil),             // 5: hedgerow.v1.NodeProcesses
-	(*HandlerFailure)(nil),            // 6: hedgerow.v1.HandlerFailure
-	(*ProcessStatus)(nil),             // 7: hedgerow.v1.ProcessStatus
-	(*ClusterReport)(nil),             // 8: hedgerow.v1.ClusterReport
-	(*NodeReport)(nil),                // 9: hedgerow.v1.NodeReport
-	(*NodeCondition)(nil),             // 10: hedgerow.v1.NodeCondition
-	(*NodeRole)(nil),                  // 11: hedgerow.v1.NodeRole
-	(*ProcessLimits)(nil),             // 12: hedgerow.v1.ProcessLimits
-	(*NodeSettings)(nil),              // 13: hedgerow.v1.NodeSettings
-	(*MemberStatus)(nil),              // 14: hedgerow.v1.MemberStatus
-	(*WatchMembersRequest)(nil),       // 15: hedgerow.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),      // 16: hedgerow.v1.WatchMembersResponse
-	(*PutRequest)(nil),                // 17: hedgerow.v1.PutRequest
-	(*Fence)(nil),                     // 18: hedgerow.v1.Fence
-	(*PutResponse)(nil),               // 19: hedgerow.v1.PutResponse
-	(*TransactRequest)(nil),           // 20: hedgerow.v1.TransactRequest
-	(*KeyCondition)(nil),              // 21: hedgerow.v1.KeyCondition
-	(*KeyPut)(nil),                    // 22: hedgerow.v1.KeyPut
-	(*TransactResponse)(nil),          // 23: hedgerow.v1.TransactResponse
-	(*DeleteRequest)(nil),             // 24: hedgerow.v1.DeleteRequest
-	(*DeleteResponse)(nil),            // 25: hedgerow.v1.DeleteResponse
-	(*PurgeRequest)(nil),              // 26: hedgerow.v1.PurgeRequest
-	(*PurgeResponse)(nil),             // 27: hedgerow.v1.PurgeResponse
-	(*GetRequest)(nil),                // 28: hedgerow.v1.GetRequest
-	(*GetResponse)(nil),               // 29: hedgerow.v1.GetResponse
-	(*Entry)(nil),                     // 30: hedgerow.v1.Entry
-	(*ListRequest)(nil),               // 31: hedgerow.v1.ListRequest
-	(*ListResponse)(nil),              // 32: hedgerow.v1.ListResponse
-	(*KeysRequest)(nil),               // 33: hedgerow.v1.KeysRequest
-	(*KeysResponse)(nil),              // 34: hedgerow.v1.KeysResponse
-	(*KeyInfo)(nil),                   // 35: hedgerow.v1.KeyInfo
-	(*SendRequest)(nil),               // 36: hedgerow.v1.SendRequest
-	(*SendResponse)(nil),              // 37: hedgerow.v1.SendResponse
-	(*OwnerRequest)(nil),              // 38: hedgerow.v1.OwnerRequest
-	(*OwnerResponse)(nil),             // 39: hedgerow.v1.OwnerResponse
-	(*SendToOwnerRequest)(nil),        // 40: hedgerow.v1.SendToOwnerRequest
-	(*SendToOwnerResponse)(nil),       // 41: hedgerow.v1.SendToOwnerResponse
-	(*BroadcastRequest)(nil),          // 42: hedgerow.v1.BroadcastRequest
-	(*BroadcastResponse)(nil),         // 43: hedgerow.v1.BroadcastResponse
-	(*StreamToLeaderRequest)(nil),     // 44: hedgerow.v1.StreamToLeaderRequest
-	(*StreamToLeaderOpen)(nil),        // 45: hedgerow.v1.StreamToLeaderOpen
-	(*StreamToLeaderResponse)(nil),    // 46: hedgerow.v1.StreamToLeaderResponse
-	(*StreamBroadcastRequest)(nil),    // 47: hedgerow.v1.StreamBroadcastRequest
-	(*StreamBroadcastOpen)(nil),       // 48: hedgerow.v1.StreamBroadcastOpen
-	(*StreamBroadcastResponse)(nil),   // 49: hedgerow.v1.StreamBroadcastResponse
-	(*StreamFailure)(nil),             // 50: hedgerow.v1.StreamFailure
-	(*WatchLogRequest)(nil),           // 51: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),          // 52: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),        // 53: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),       // 54: hedgerow.v1.WatchPrefixResponse
-	(*PublishRequest)(nil),            // 55: hedgerow.v1.PublishRequest
-	(*TopicMessage)(nil),              // 56: hedgerow.v1.TopicMessage
-	(*PublishResponse)(nil),           // 57: hedgerow.v1.PublishResponse
-	(*SubscribeRequest)(nil),          // 58: hedgerow.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),         // 59: hedgerow.v1.SubscribeResponse
-	(*WatchFeedRequest)(nil),          // 60: hedgerow.v1.WatchFeedRequest
-	(*WatchFeedResponse)(nil),         // 61: hedgerow.v1.WatchFeedResponse
-	(*FeedItemsOpened)(nil),           // 62: hedgerow.v1.FeedItemsOpened
-	(*FeedFailure)(nil),               // 63: hedgerow.v1.FeedFailure
-	(*FeedItem)(nil),                  // 64: hedgerow.v1.FeedItem
-	(*ChangeFeedRequest)(nil),         // 65: hedgerow.v1.ChangeFeedRequest
-	(*ChangeFeedResponse)(nil),        // 66: hedgerow.v1.ChangeFeedResponse
-	(*HoldLockRequest)(nil),           // 67: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),          // 68: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),      // 69: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),     // 70: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),           // 71: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),          // 72: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),        // 73: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),       // 74: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),        // 75: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),       // 76: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),   // 77: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil),  // 78: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),   // 79: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil),  // 80: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),         // 81: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),        // 82: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),             // 83: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),            // 84: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),               // 85: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                  // 86: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),         // 87: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),        // 88: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),       // 89: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),      // 90: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),           // 91: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),          // 92: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),             // 93: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),            // 94: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),                // 95: hedgerow.v1.ShardOwner
-	(*StatePrefixesRequest)(nil),      // 96: hedgerow.v1.StatePrefixesRequest
-	(*StatePrefixesResponse)(nil),     // 97: hedgerow.v1.StatePrefixesResponse
-	(*AddStatePrefixRequest)(nil),     // 98: hedgerow.v1.AddStatePrefixRequest
-	(*AddStatePrefixResponse)(nil),    // 99: hedgerow.v1.AddStatePrefixResponse
-	(*RemoveStatePrefixRequest)(nil),  // 100: hedgerow.v1.RemoveStatePrefixRequest
-	(*RemoveStatePrefixResponse)(nil), // 101: hedgerow.v1.RemoveStatePrefixResponse
-	(*AlarmCountsRequest)(nil),        // 102: hedgerow.v1.AlarmCountsRequest
-	(*AlarmCountsResponse)(nil),       // 103: hedgerow.v1.AlarmCountsResponse
-	(*PrefixAlarms)(nil),              // 104: hedgerow.v1.PrefixAlarms
-	(*AlarmsRequest)(nil),             // 105: hedgerow.v1.AlarmsRequest
-	(*AlarmsResponse)(nil),            // 106: hedgerow.v1.AlarmsResponse
-	(*AlarmStatus)(nil),               // 107: hedgerow.v1.AlarmStatus
-	(*RetryAlarmsRequest)(nil),        // 108: hedgerow.v1.RetryAlarmsRequest
-	(*RetryAlarmsResponse)(nil),       // 109: hedgerow.v1.RetryAlarmsResponse
-	(*SchedulesRequest)(nil),          // 110: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),         // 111: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),            // 112: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                 // 113: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),       // 114: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),      // 115: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),        // 116: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),       // 117: hedgerow.v1.RunScheduleResponse
-	(*PauseScheduleRequest)(nil),      // 118: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),     // 119: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),     // 120: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),    // 121: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),     // 122: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),    // 123: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),         // 124: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),        // 125: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),           // 126: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),          // 127: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),          // 128: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),         // 129: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),         // 130: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),               // 131: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),        // 132: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),               // 133: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                 // 134: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),          // 135: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),         // 136: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),         // 137: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),        // 138: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),         // 139: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),        // 140: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),         // 141: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),        // 142: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),        // 143: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),       // 144: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),        // 145: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),       // 146: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),               // 147: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),             // 148: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),              // 149: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),             // 150: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),             // 151: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),              // 152: hedgerow.v1.StateHandler
-	(*AttachResponse)(nil),            // 153: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),    // 154: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),              // 155: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),   // 156: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                    // 157: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),              // 158: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),    // 159: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),   // 160: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                  // 161: hedgerow.v1.Delivery
-	(*StepInput)(nil),                 // 162: hedgerow.v1.StepInput
-	(*StepChange)(nil),                // 163: hedgerow.v1.StepChange
-	(*Rejection)(nil),                 // 164: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),   // 165: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),            // 166: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),  // 167: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),             // 168: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),            // 169: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),      // 170: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),     // 171: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),               // 172: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),               // 173: hedgerow.v1.LostRecords
-	nil,                               // 174: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                               // 175: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                               // 176: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                               // 177: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),     // 178: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 179: google.protobuf.Duration
+	(*HandlerGap)(nil),                // 4: hedgerow.v1.HandlerGap
+	(*AttachReport)(nil),              // 5: hedgerow.v1.AttachReport
+	(*NodeProcesses)(nil),             // 6: hedgerow.v1.NodeProcesses
+	(*HandlerFailure)(nil),            // 7: hedgerow.v1.HandlerFailure
+	(*ProcessStatus)(nil),             // 8: hedgerow.v1.ProcessStatus
+	(*ClusterReport)(nil),             // 9: hedgerow.v1.ClusterReport
+	(*NodeReport)(nil),                // 10: hedgerow.v1.NodeReport
+	(*NodeCondition)(nil),             // 11: hedgerow.v1.NodeCondition
+	(*NodeRole)(nil),                  // 12: hedgerow.v1.NodeRole
+	(*ProcessLimits)(nil),             // 13: hedgerow.v1.ProcessLimits
+	(*NodeSettings)(nil),              // 14: hedgerow.v1.NodeSettings
+	(*MemberStatus)(nil),              // 15: hedgerow.v1.MemberStatus
+	(*WatchMembersRequest)(nil),       // 16: hedgerow.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),      // 17: hedgerow.v1.WatchMembersResponse
+	(*PutRequest)(nil),                // 18: hedgerow.v1.PutRequest
+	(*Fence)(nil),                     // 19: hedgerow.v1.Fence
+	(*PutResponse)(nil),               // 20: hedgerow.v1.PutResponse
+	(*TransactRequest)(nil),           // 21: hedgerow.v1.TransactRequest
+	(*KeyCondition)(nil),              // 22: hedgerow.v1.KeyCondition
+	(*KeyPut)(nil),                    // 23: hedgerow.v1.KeyPut
+	(*TransactResponse)(nil),          // 24: hedgerow.v1.TransactResponse
+	(*DeleteRequest)(nil),             // 25: hedgerow.v1.DeleteRequest
+	(*DeleteResponse)(nil),            // 26: hedgerow.v1.DeleteResponse
+	(*PurgeRequest)(nil),              // 27: hedgerow.v1.PurgeRequest
+	(*PurgeResponse)(nil),             // 28: hedgerow.v1.PurgeResponse
+	(*GetRequest)(nil),                // 29: hedgerow.v1.GetRequest
+	(*GetResponse)(nil),               // 30: hedgerow.v1.GetResponse
+	(*Entry)(nil),                     // 31: hedgerow.v1.Entry
+	(*ListRequest)(nil),               // 32: hedgerow.v1.ListRequest
+	(*ListResponse)(nil),              // 33: hedgerow.v1.ListResponse
+	(*KeysRequest)(nil),               // 34: hedgerow.v1.KeysRequest
+	(*KeysResponse)(nil),              // 35: hedgerow.v1.KeysResponse
+	(*KeyInfo)(nil),                   // 36: hedgerow.v1.KeyInfo
+	(*SendRequest)(nil),               // 37: hedgerow.v1.SendRequest
+	(*SendResponse)(nil),              // 38: hedgerow.v1.SendResponse
+	(*OwnerRequest)(nil),              // 39: hedgerow.v1.OwnerRequest
+	(*OwnerResponse)(nil),             // 40: hedgerow.v1.OwnerResponse
+	(*SendToOwnerRequest)(nil),        // 41: hedgerow.v1.SendToOwnerRequest
+	(*SendToOwnerResponse)(nil),       // 42: hedgerow.v1.SendToOwnerResponse
+	(*BroadcastRequest)(nil),          // 43: hedgerow.v1.BroadcastRequest
+	(*BroadcastResponse)(nil),         // 44: hedgerow.v1.BroadcastResponse
+	(*StreamToLeaderRequest)(nil),     // 45: hedgerow.v1.StreamToLeaderRequest
+	(*StreamToLeaderOpen)(nil),        // 46: hedgerow.v1.StreamToLeaderOpen
+	(*StreamToLeaderResponse)(nil),    // 47: hedgerow.v1.StreamToLeaderResponse
+	(*StreamBroadcastRequest)(nil),    // 48: hedgerow.v1.StreamBroadcastRequest
+	(*StreamBroadcastOpen)(nil),       // 49: hedgerow.v1.StreamBroadcastOpen
+	(*StreamBroadcastResponse)(nil),   // 50: hedgerow.v1.StreamBroadcastResponse
+	(*StreamFailure)(nil),             // 51: hedgerow.v1.StreamFailure
+	(*WatchLogRequest)(nil),           // 52: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),          // 53: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),        // 54: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),       // 55: hedgerow.v1.WatchPrefixResponse
+	(*PublishRequest)(nil),            // 56: hedgerow.v1.PublishRequest
+	(*TopicMessage)(nil),              // 57: hedgerow.v1.TopicMessage
+	(*PublishResponse)(nil),           // 58: hedgerow.v1.PublishResponse
+	(*SubscribeRequest)(nil),          // 59: hedgerow.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),         // 60: hedgerow.v1.SubscribeResponse
+	(*WatchFeedRequest)(nil),          // 61: hedgerow.v1.WatchFeedRequest
+	(*WatchFeedResponse)(nil),         // 62: hedgerow.v1.WatchFeedResponse
+	(*FeedItemsOpened)(nil),           // 63: hedgerow.v1.FeedItemsOpened
+	(*FeedFailure)(nil),               // 64: hedgerow.v1.FeedFailure
+	(*FeedItem)(nil),                  // 65: hedgerow.v1.FeedItem
+	(*ChangeFeedRequest)(nil),         // 66: hedgerow.v1.ChangeFeedRequest
+	(*ChangeFeedResponse)(nil),        // 67: hedgerow.v1.ChangeFeedResponse
+	(*HoldLockRequest)(nil),           // 68: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),          // 69: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),      // 70: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),     // 71: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),           // 72: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),          // 73: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),        // 74: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),       // 75: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),        // 76: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),       // 77: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),   // 78: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil),  // 79: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),   // 80: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil),  // 81: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),         // 82: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),        // 83: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),             // 84: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),            // 85: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),               // 86: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                  // 87: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),         // 88: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),        // 89: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),       // 90: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),      // 91: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),           // 92: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),          // 93: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),             // 94: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),            // 95: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),                // 96: hedgerow.v1.ShardOwner
+	(*StatePrefixesRequest)(nil),      // 97: hedgerow.v1.StatePrefixesRequest
+	(*StatePrefixesResponse)(nil),     // 98: hedgerow.v1.StatePrefixesResponse
+	(*AddStatePrefixRequest)(nil),     // 99: hedgerow.v1.AddStatePrefixRequest
+	(*AddStatePrefixResponse)(nil),    // 100: hedgerow.v1.AddStatePrefixResponse
+	(*RemoveStatePrefixRequest)(nil),  // 101: hedgerow.v1.RemoveStatePrefixRequest
+	(*RemoveStatePrefixResponse)(nil), // 102: hedgerow.v1.RemoveStatePrefixResponse
+	(*AlarmCountsRequest)(nil),        // 103: hedgerow.v1.AlarmCountsRequest
+	(*AlarmCountsResponse)(nil),       // 104: hedgerow.v1.AlarmCountsResponse
+	(*PrefixAlarms)(nil),              // 105: hedgerow.v1.PrefixAlarms
+	(*LateAlarmCause)(nil),            // 106: hedgerow.v1.LateAlarmCause
+	(*AlarmsRequest)(nil),             // 107: hedgerow.v1.AlarmsRequest
+	(*AlarmsResponse)(nil),            // 108: hedgerow.v1.AlarmsResponse
+	(*AlarmStatus)(nil),               // 109: hedgerow.v1.AlarmStatus
+	(*RetryAlarmsRequest)(nil),        // 110: hedgerow.v1.RetryAlarmsRequest
+	(*RetryAlarmsResponse)(nil),       // 111: hedgerow.v1.RetryAlarmsResponse
+	(*SchedulesRequest)(nil),          // 112: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),         // 113: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),            // 114: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                 // 115: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),       // 116: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),      // 117: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),        // 118: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),       // 119: hedgerow.v1.RunScheduleResponse
+	(*PauseScheduleRequest)(nil),      // 120: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),     // 121: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),     // 122: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),    // 123: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),     // 124: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),    // 125: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),         // 126: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),        // 127: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),           // 128: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),          // 129: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),          // 130: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),         // 131: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),         // 132: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),               // 133: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),        // 134: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),               // 135: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                 // 136: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),          // 137: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),         // 138: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),         // 139: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),        // 140: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),         // 141: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),        // 142: hedgerow.v1.SpillStatsResponse
+	(*BatchReadsRequest)(nil),         // 143: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),        // 144: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),        // 145: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),       // 146: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),        // 147: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),       // 148: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),               // 149: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),             // 150: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),              // 151: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),             // 152: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),             // 153: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),              // 154: hedgerow.v1.StateHandler
+	(*AttachResponse)(nil),            // 155: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),    // 156: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),              // 157: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),   // 158: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                    // 159: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),              // 160: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),    // 161: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),   // 162: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                  // 163: hedgerow.v1.Delivery
+	(*StepInput)(nil),                 // 164: hedgerow.v1.StepInput
+	(*StepChange)(nil),                // 165: hedgerow.v1.StepChange
+	(*Rejection)(nil),                 // 166: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),   // 167: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),            // 168: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),  // 169: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),             // 170: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),            // 171: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),      // 172: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),     // 173: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),               // 174: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),               // 175: hedgerow.v1.LostRecords
+	nil,                               // 176: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                               // 177: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                               // 178: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                               // 179: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),     // 180: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 181: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
-	14,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
-	13,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
-	8,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	178, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
-	4,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
-	5,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
-	7,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
-	6,   // 7: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	179, // 8: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
-	9,   // 9: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
-	10,  // 10: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	174, // 11: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
-	12,  // 12: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
-	11,  // 13: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	179, // 14: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
-	14,  // 15: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
-	18,  // 16: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	178, // 17: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	178, // 18: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
-	21,  // 19: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
-	22,  // 20: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
-	18,  // 21: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	178, // 22: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	179, // 23: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	178, // 24: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
-	18,  // 25: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	178, // 26: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	178, // 27: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
-	18,  // 28: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	178, // 29: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	178, // 30: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
-	30,  // 31: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	178, // 32: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	179, // 33: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
-	30,  // 34: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
-	35,  // 35: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	178, // 36: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	178, // 37: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	45,  // 38: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	175, // 39: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	48,  // 40: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	176, // 41: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	50,  // 42: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	30,  // 43: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
-	30,  // 44: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
-	50,  // 45: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	179, // 46: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	56,  // 47: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
-	64,  // 48: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	62,  // 49: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
-	52,  // 50: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
-	54,  // 51: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
-	59,  // 52: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
-	63,  // 53: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	172, // 54: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
-	51,  // 55: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
-	53,  // 56: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
-	58,  // 57: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
-	64,  // 58: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	179, // 59: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	179, // 60: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	179, // 61: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	179, // 62: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	179, // 63: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	179, // 64: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	179, // 65: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	179, // 66: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	179, // 67: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	179, // 68: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	179, // 69: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	179, // 70: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	85,  // 71: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	85,  // 72: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	86,  // 73: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	86,  // 74: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	179, // 75: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	179, // 76: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	178, // 77: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	86,  // 78: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	179, // 79: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	86,  // 80: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	179, // 81: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	95,  // 82: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	104, // 83: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
-	0,   // 84: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
-	107, // 85: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	0,   // 86: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	178, // 87: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	112, // 88: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	178, // 89: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	178, // 90: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	113, // 91: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	178, // 92: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	178, // 93: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	178, // 94: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	178, // 95: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	113, // 96: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	113, // 97: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	112, // 98: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	112, // 99: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	179, // 100: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	179, // 101: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	113, // 102: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	179, // 103: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	179, // 104: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	113, // 105: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	131, // 106: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	179, // 107: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	133, // 108: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	134, // 109: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	134, // 110: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	134, // 111: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	134, // 112: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	131, // 113: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	133, // 114: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	147, // 115: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	148, // 116: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	147, // 117: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	148, // 118: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	147, // 119: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	148, // 120: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	149, // 121: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	172, // 122: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	151, // 123: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	152, // 124: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	179, // 125: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	157, // 126: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	158, // 127: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	155, // 128: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	157, // 129: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	179, // 130: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	179, // 131: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	179, // 132: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	177, // 133: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	161, // 134: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	14,  // 135: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 136: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	162, // 137: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	178, // 138: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	166, // 139: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	164, // 140: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	163, // 141: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	14,  // 142: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	173, // 143: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	164, // 144: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	2,   // 145: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	17,  // 146: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	20,  // 147: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	24,  // 148: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	26,  // 149: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	28,  // 150: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	33,  // 151: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	31,  // 152: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	36,  // 153: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	38,  // 154: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	40,  // 155: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	42,  // 156: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	44,  // 157: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	47,  // 158: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	15,  // 159: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	51,  // 160: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	53,  // 161: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	55,  // 162: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	58,  // 163: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	60,  // 164: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	65,  // 165: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	67,  // 166: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	69,  // 167: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	71,  // 168: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	73,  // 169: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	75,  // 170: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	77,  // 171: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	79,  // 172: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	81,  // 173: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	83,  // 174: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	87,  // 175: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	89,  // 176: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	91,  // 177: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	93,  // 178: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	96,  // 179: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	98,  // 180: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	100, // 181: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	102, // 182: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	105, // 183: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	108, // 184: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	110, // 185: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	114, // 186: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	116, // 187: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	118, // 188: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	120, // 189: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	122, // 190: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	124, // 191: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	126, // 192: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	128, // 193: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	130, // 194: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	135, // 195: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	137, // 196: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	139, // 197: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	141, // 198: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	143, // 199: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	145, // 200: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	150, // 201: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	154, // 202: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	159, // 203: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	165, // 204: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	168, // 205: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	170, // 206: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	3,   // 207: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	19,  // 208: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	23,  // 209: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	25,  // 210: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	27,  // 211: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	29,  // 212: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	34,  // 213: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	32,  // 214: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	37,  // 215: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	39,  // 216: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	41,  // 217: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	43,  // 218: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	46,  // 219: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	49,  // 220: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	16,  // 221: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	52,  // 222: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	54,  // 223: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	57,  // 224: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	59,  // 225: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	61,  // 226: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	66,  // 227: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	68,  // 228: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	70,  // 229: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	72,  // 230: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	74,  // 231: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	76,  // 232: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	78,  // 233: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	80,  // 234: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	82,  // 235: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	84,  // 236: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	88,  // 237: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	90,  // 238: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	92,  // 239: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	94,  // 240: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	97,  // 241: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	99,  // 242: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	101, // 243: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	103, // 244: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	106, // 245: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	109, // 246: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	111, // 247: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	115, // 248: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	117, // 249: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	119, // 250: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	121, // 251: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	123, // 252: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	125, // 253: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	127, // 254: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	129, // 255: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	132, // 256: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	136, // 257: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	138, // 258: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	140, // 259: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	142, // 260: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	144, // 261: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	146, // 262: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	153, // 263: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	156, // 264: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	160, // 265: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	167, // 266: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	169, // 267: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	171, // 268: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	207, // [207:269] is the sub-list for method output_type
-	145, // [145:207] is the sub-list for method input_type
-	145, // [145:145] is the sub-list for extension type_name
-	145, // [145:145] is the sub-list for extension extendee
-	0,   // [0:145] is the sub-list for field type_name
+	15,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
+	14,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
+	9,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
+	180, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	5,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
+	4,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
+	6,   // 6: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
+	8,   // 7: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
+	7,   // 8: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
+	181, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	10,  // 10: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
+	11,  // 11: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
+	176, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	13,  // 13: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
+	12,  // 14: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
+	181, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	15,  // 16: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
+	19,  // 17: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
+	180, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	180, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	22,  // 20: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
+	23,  // 21: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
+	19,  // 22: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
+	180, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	181, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	180, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	19,  // 26: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
+	180, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	180, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	19,  // 29: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
+	180, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	180, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	31,  // 32: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
+	180, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	181, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	31,  // 35: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
+	36,  // 36: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
+	180, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	180, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	46,  // 39: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
+	177, // 40: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	49,  // 41: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
+	178, // 42: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	51,  // 43: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	31,  // 44: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
+	31,  // 45: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
+	51,  // 46: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
+	181, // 47: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	57,  // 48: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
+	65,  // 49: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	63,  // 50: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
+	53,  // 51: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
+	55,  // 52: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
+	60,  // 53: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
+	64,  // 54: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
+	174, // 55: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	52,  // 56: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
+	54,  // 57: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
+	59,  // 58: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
+	65,  // 59: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	181, // 60: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	181, // 61: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	181, // 62: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	181, // 63: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	181, // 64: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	181, // 65: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	181, // 66: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	181, // 67: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	181, // 68: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	181, // 69: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	181, // 70: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	181, // 71: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	86,  // 72: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	86,  // 73: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	87,  // 74: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	87,  // 75: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	181, // 76: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	181, // 77: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	180, // 78: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	87,  // 79: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	181, // 80: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	87,  // 81: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	181, // 82: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	96,  // 83: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	105, // 84: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
+	106, // 85: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
+	0,   // 86: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
+	109, // 87: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	0,   // 88: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
+	180, // 89: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	114, // 90: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	180, // 91: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	180, // 92: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	115, // 93: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	180, // 94: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	180, // 95: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	180, // 96: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	180, // 97: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	115, // 98: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	115, // 99: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	114, // 100: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	114, // 101: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	181, // 102: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	181, // 103: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	115, // 104: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	181, // 105: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	181, // 106: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	115, // 107: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	133, // 108: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	181, // 109: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	135, // 110: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	136, // 111: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	136, // 112: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	136, // 113: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	136, // 114: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	133, // 115: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	135, // 116: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	149, // 117: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	150, // 118: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	149, // 119: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	150, // 120: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	149, // 121: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	150, // 122: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	151, // 123: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	174, // 124: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	153, // 125: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	154, // 126: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	181, // 127: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	159, // 128: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	160, // 129: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	157, // 130: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	159, // 131: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	181, // 132: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	181, // 133: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	181, // 134: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	179, // 135: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	163, // 136: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	15,  // 137: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 138: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	164, // 139: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	180, // 140: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	168, // 141: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	166, // 142: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	165, // 143: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	15,  // 144: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	175, // 145: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	166, // 146: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	2,   // 147: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	18,  // 148: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	21,  // 149: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	25,  // 150: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	27,  // 151: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	29,  // 152: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	34,  // 153: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	32,  // 154: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	37,  // 155: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	39,  // 156: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	41,  // 157: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	43,  // 158: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	45,  // 159: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	48,  // 160: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	16,  // 161: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	52,  // 162: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	54,  // 163: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	56,  // 164: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	59,  // 165: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	61,  // 166: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	66,  // 167: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	68,  // 168: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	70,  // 169: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	72,  // 170: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	74,  // 171: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	76,  // 172: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	78,  // 173: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	80,  // 174: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	82,  // 175: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	84,  // 176: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	88,  // 177: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	90,  // 178: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	92,  // 179: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	94,  // 180: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	97,  // 181: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	99,  // 182: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	101, // 183: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	103, // 184: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	107, // 185: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	110, // 186: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	112, // 187: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	116, // 188: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	118, // 189: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	120, // 190: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	122, // 191: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	124, // 192: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	126, // 193: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	128, // 194: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	130, // 195: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	132, // 196: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	137, // 197: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	139, // 198: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	141, // 199: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	143, // 200: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	145, // 201: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	147, // 202: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	152, // 203: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	156, // 204: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	161, // 205: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	167, // 206: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	170, // 207: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	172, // 208: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	3,   // 209: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	20,  // 210: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	24,  // 211: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	26,  // 212: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	28,  // 213: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	30,  // 214: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	35,  // 215: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	33,  // 216: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	38,  // 217: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	40,  // 218: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	42,  // 219: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	44,  // 220: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	47,  // 221: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	50,  // 222: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	17,  // 223: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	53,  // 224: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	55,  // 225: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	58,  // 226: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	60,  // 227: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	62,  // 228: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	67,  // 229: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	69,  // 230: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	71,  // 231: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	73,  // 232: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	75,  // 233: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	77,  // 234: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	79,  // 235: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	81,  // 236: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	83,  // 237: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	85,  // 238: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	89,  // 239: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	91,  // 240: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	93,  // 241: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	95,  // 242: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	98,  // 243: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	100, // 244: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	102, // 245: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	104, // 246: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	108, // 247: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	111, // 248: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	113, // 249: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	117, // 250: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	119, // 251: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	121, // 252: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	123, // 253: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	125, // 254: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	127, // 255: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	129, // 256: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	131, // 257: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	134, // 258: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	138, // 259: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	140, // 260: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	142, // 261: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	144, // 262: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	146, // 263: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	148, // 264: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	155, // 265: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	158, // 266: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	162, // 267: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	169, // 268: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	171, // 269: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	173, // 270: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	209, // [209:271] is the sub-list for method output_type
+	147, // [147:209] is the sub-list for method input_type
+	147, // [147:147] is the sub-list for extension type_name
+	147, // [147:147] is the sub-list for extension extendee
+	0,   // [0:147] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -12808,34 +12991,34 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[0].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[1].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[3].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[15].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[22].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[4].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[16].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[23].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[24].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[25].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[26].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[27].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[38].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[41].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[28].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[39].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[42].OneofWrappers = []any{
 		(*BroadcastResponse_Data)(nil),
 		(*BroadcastResponse_Error)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[42].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[43].OneofWrappers = []any{
 		(*StreamToLeaderRequest_Data)(nil),
 		(*StreamToLeaderRequest_Open)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[45].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[46].OneofWrappers = []any{
 		(*StreamBroadcastRequest_Data)(nil),
 		(*StreamBroadcastRequest_Open)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[47].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[48].OneofWrappers = []any{
 		(*StreamBroadcastResponse_Data)(nil),
 		(*StreamBroadcastResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[49].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[51].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[59].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[50].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[52].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[60].OneofWrappers = []any{
 		(*WatchFeedResponse_Feed)(nil),
 		(*WatchFeedResponse_Opened)(nil),
 		(*WatchFeedResponse_Log)(nil),
@@ -12843,41 +13026,41 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*WatchFeedResponse_Topic)(nil),
 		(*WatchFeedResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[62].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[63].OneofWrappers = []any{
 		(*FeedItem_Log)(nil),
 		(*FeedItem_Prefix)(nil),
 		(*FeedItem_Topic)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[65].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[71].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[75].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[77].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[81].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[110].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[129].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[146].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[66].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[72].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[76].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[78].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[82].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[112].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[124].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[131].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[148].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[161].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[164].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[153].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[158].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[162].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[163].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[166].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[170].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[172].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   176,
+			NumMessages:   178,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

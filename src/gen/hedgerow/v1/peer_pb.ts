@@ -6,7 +6,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { LostRecords, NodeCondition, NodeProcesses, Rejection } from "./hedgerow_pb.ts";
+import type { LostRecords, NodeCondition, NodeProcesses, Rejection, StateHandler } from "./hedgerow_pb.ts";
 import { file_hedgerow_v1_hedgerow } from "./hedgerow_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/peer.proto.
  */
 export const file_hedgerow_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCJaChVMaXN0UHJvY2Vzc2VzUmVzcG9uc2USKAoEbm9kZRgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVQcm9jZXNzZXMSFwoPaGFzX2xlYWRlcl90YXNrGAIgASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkivgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQFCCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciKKAQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATLWBgoLUGVlclNlcnZpY2USPgoFQmF0Y2gSGS5oZWRnZXJvdy52MS5CYXRjaFJlcXVlc3QaGi5oZWRnZXJvdy52MS5CYXRjaFJlc3BvbnNlEkEKBkFwcGVuZBIaLmhlZGdlcm93LnYxLkFwcGVuZFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BcHBlbmRSZXNwb25zZRJECgdEZWxpdmVyEhsuaGVkZ2Vyb3cudjEuRGVsaXZlclJlcXVlc3QaHC5oZWRnZXJvdy52MS5EZWxpdmVyUmVzcG9uc2USXwoQRGVsaXZlckJyb2FkY2FzdBIkLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEkcKCEFubm91bmNlEhwuaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXNwb25zZRJTCgxSZXNpZ25MZWFkZXISIC5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVzcG9uc2USXAoPUHJlZmVyU3VjY2Vzc29yEiMuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBokLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJWCg1MaXN0UHJvY2Vzc2VzEiEuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1JlcXVlc3QaIi5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVzcG9uc2USQgoFQ2FycnkSGS5oZWRnZXJvdy52MS5DYXJyeVJlcXVlc3QaGi5oZWRnZXJvdy52MS5DYXJyeVJlc3BvbnNlKAEwARI/CgRMaW5rEhguaGVkZ2Vyb3cudjEuTGlua1JlcXVlc3QaGS5oZWRnZXJvdy52MS5MaW5rUmVzcG9uc2UoATABYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Io0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkivgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQFCCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciKKAQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATLWBgoLUGVlclNlcnZpY2USPgoFQmF0Y2gSGS5oZWRnZXJvdy52MS5CYXRjaFJlcXVlc3QaGi5oZWRnZXJvdy52MS5CYXRjaFJlc3BvbnNlEkEKBkFwcGVuZBIaLmhlZGdlcm93LnYxLkFwcGVuZFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BcHBlbmRSZXNwb25zZRJECgdEZWxpdmVyEhsuaGVkZ2Vyb3cudjEuRGVsaXZlclJlcXVlc3QaHC5oZWRnZXJvdy52MS5EZWxpdmVyUmVzcG9uc2USXwoQRGVsaXZlckJyb2FkY2FzdBIkLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEkcKCEFubm91bmNlEhwuaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXNwb25zZRJTCgxSZXNpZ25MZWFkZXISIC5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVzcG9uc2USXAoPUHJlZmVyU3VjY2Vzc29yEiMuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBokLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJWCg1MaXN0UHJvY2Vzc2VzEiEuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1JlcXVlc3QaIi5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVzcG9uc2USQgoFQ2FycnkSGS5oZWRnZXJvdy52MS5DYXJyeVJlcXVlc3QaGi5oZWRnZXJvdy52MS5DYXJyeVJlc3BvbnNlKAEwARI/CgRMaW5rEhguaGVkZ2Vyb3cudjEuTGlua1JlcXVlc3QaGS5oZWRnZXJvdy52MS5MaW5rUmVzcG9uc2UoATABYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.BatchRequest
@@ -604,6 +604,13 @@ export type ListProcessesResponse = Message<"hedgerow.v1.ListProcessesResponse">
    * @generated from field: bool has_leader_task = 2;
    */
   hasLeaderTask: boolean;
+
+  /**
+   * One for each attached process, or else the node's own. Nodes before 0.7.0 send none.
+   *
+   * @generated from field: repeated hedgerow.v1.HandlerSet handler_sets = 3;
+   */
+  handlerSets: HandlerSet[];
 };
 
 /**
@@ -612,6 +619,62 @@ export type ListProcessesResponse = Message<"hedgerow.v1.ListProcessesResponse">
  */
 export const ListProcessesResponseSchema: GenMessage<ListProcessesResponse> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_peer, 21);
+
+/**
+ * The roles and message handlers of one process.
+ *
+ * @generated from message hedgerow.v1.HandlerSet
+ */
+export type HandlerSet = Message<"hedgerow.v1.HandlerSet"> & {
+  /**
+   * Name of the attached process, or of the node. May be empty.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Milliseconds since the process has attached, or since the node's start.
+   *
+   * @generated from field: double age_ms = 2;
+   */
+  ageMs: number;
+
+  /**
+   * Those of `keys`, `leadership` and `broadcasts` whose messages the process may get.
+   *
+   * @generated from field: repeated string roles = 3;
+   */
+  roles: string[];
+
+  /**
+   * Those of `onKey`, `onSend` and `onBroadcast` that it has.
+   *
+   * @generated from field: repeated string handlers = 4;
+   */
+  handlers: string[];
+
+  /**
+   * Only `prefix`, `handles_alarm` and `version` are set.
+   *
+   * @generated from field: repeated hedgerow.v1.StateHandler states = 5;
+   */
+  states: StateHandler[];
+
+  /**
+   * Whether the node passes all keys to a URL. `states` then has the prefixes of its flags.
+   *
+   * @generated from field: bool forwards_keys = 6;
+   */
+  forwardsKeys: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.HandlerSet.
+ * Use `create(HandlerSetSchema)` to create a new message.
+ */
+export const HandlerSetSchema: GenMessage<HandlerSet> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 22);
 
 /**
  * @generated from message hedgerow.v1.CarryRequest
@@ -628,7 +691,7 @@ export type CarryRequest = Message<"hedgerow.v1.CarryRequest"> & {
  * Use `create(CarryRequestSchema)` to create a new message.
  */
 export const CarryRequestSchema: GenMessage<CarryRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 22);
+  messageDesc(file_hedgerow_v1_peer, 23);
 
 /**
  * @generated from message hedgerow.v1.CarryResponse
@@ -645,7 +708,7 @@ export type CarryResponse = Message<"hedgerow.v1.CarryResponse"> & {
  * Use `create(CarryResponseSchema)` to create a new message.
  */
 export const CarryResponseSchema: GenMessage<CarryResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 23);
+  messageDesc(file_hedgerow_v1_peer, 24);
 
 /**
  * @generated from message hedgerow.v1.LinkRequest
@@ -667,7 +730,7 @@ export type LinkRequest = Message<"hedgerow.v1.LinkRequest"> & {
  * Use `create(LinkRequestSchema)` to create a new message.
  */
 export const LinkRequestSchema: GenMessage<LinkRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 24);
+  messageDesc(file_hedgerow_v1_peer, 25);
 
 /**
  * @generated from message hedgerow.v1.LinkResponse
@@ -689,7 +752,7 @@ export type LinkResponse = Message<"hedgerow.v1.LinkResponse"> & {
  * Use `create(LinkResponseSchema)` to create a new message.
  */
 export const LinkResponseSchema: GenMessage<LinkResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 25);
+  messageDesc(file_hedgerow_v1_peer, 26);
 
 /**
  * A request, a response, or a notice about the calls of a link.
@@ -791,7 +854,7 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
  * Use `create(CallFrameSchema)` to create a new message.
  */
 export const CallFrameSchema: GenMessage<CallFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 26);
+  messageDesc(file_hedgerow_v1_peer, 27);
 
 /**
  * A part of one stream.
@@ -854,7 +917,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
  * Use `create(StreamFrameSchema)` to create a new message.
  */
 export const StreamFrameSchema: GenMessage<StreamFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 27);
+  messageDesc(file_hedgerow_v1_peer, 28);
 
 /**
  * @generated from message hedgerow.v1.StreamOpen
@@ -892,7 +955,7 @@ export type StreamOpen = Message<"hedgerow.v1.StreamOpen"> & {
  * Use `create(StreamOpenSchema)` to create a new message.
  */
 export const StreamOpenSchema: GenMessage<StreamOpen> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 28);
+  messageDesc(file_hedgerow_v1_peer, 29);
 
 /**
  * @generated from message hedgerow.v1.StreamEnd
@@ -911,7 +974,7 @@ export type StreamEnd = Message<"hedgerow.v1.StreamEnd"> & {
  * Use `create(StreamEndSchema)` to create a new message.
  */
 export const StreamEndSchema: GenMessage<StreamEnd> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 29);
+  messageDesc(file_hedgerow_v1_peer, 30);
 
 /**
  * Opens a stream to the leader's stream handler, or to the broadcast stream handler of a member.
@@ -939,7 +1002,7 @@ export type StreamOpening = Message<"hedgerow.v1.StreamOpening"> & {
  * Use `create(StreamOpeningSchema)` to create a new message.
  */
 export const StreamOpeningSchema: GenMessage<StreamOpening> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 30);
+  messageDesc(file_hedgerow_v1_peer, 31);
 
 /**
  * @generated from service hedgerow.v1.PeerService

@@ -3,7 +3,7 @@ import type { Store } from "./ports.ts";
 
 /** Names of a store's calls in the metrics, by part and method. */
 const CALLS = {
-  settings: { read: "setting_read", change: "setting_change" },
+  settings: { read: "setting_read", list: "setting_list", change: "setting_change" },
   lock: {
     read: "lock_read",
     list: "lock_list",

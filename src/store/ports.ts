@@ -198,6 +198,8 @@ export interface LockStore {
 export interface SettingStore {
   /** null if the setting does not exist. */
   read(name: string, options?: CallOptions): Promise<string | null>;
+  /** The settings whose names begin with `prefix`, by the rest of their names. The prefix is not empty. */
+  list(prefix: string, options?: CallOptions): Promise<Map<string, string>>;
   /**
    * Sets the setting to `to` if it is `from` (null: does not exist), in one transaction. Resolves to its value
    * afterwards.

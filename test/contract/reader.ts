@@ -40,7 +40,7 @@ function openReader(store: LogStore, shutdown: AbortSignal): LogReader {
     pollMs: 30_000,
     retention: null,
     purgeDue: () => null,
-    settings: { read: async () => null, change: async () => null },
+    settings: { read: async () => null, list: async () => new Map(), change: async () => null },
   };
   const statePrefixes = new StatePrefixes(options as StoredLogOptions);
   const promotions = new Promotions(store, options as StoredLogOptions);

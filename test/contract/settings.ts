@@ -24,6 +24,16 @@ export function settingsContract(makeWorld: MakeWorld): void {
       expect(await other().settings.read(name)).toBe("5000");
     });
 
+    test("settings are listed by prefix, by the rest of their names", async () => {
+      for (const name of ["kind", "kind/a", "kind/ü/%_1", "kind0", "kinds/b"])
+        await store().settings.change(name, null, `of ${name}`);
+      expect(Object.fromEntries(await other().settings.list("kind/"))).toEqual({
+        a: "of kind/a",
+        "ü/%_1": "of kind/ü/%_1",
+      });
+      expect((await other().settings.list("none/")).size).toBe(0);
+    });
+
     test("an empty name and a value over the limit are rejected", async () => {
       await expectCode(store().settings.change("", null, "x"), "invalid_argument");
       await expectCode(store().settings.change("x", null, "v".repeat(1025)), "too_large");

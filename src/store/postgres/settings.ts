@@ -5,11 +5,13 @@ import { settingRow } from "../reserved-names.ts";
 import type { SettingStore } from "../ports.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
 import type { Tables } from "./schema/tables.ts";
+import { pastPrefix } from "./sql.ts";
 
 /** Settings as rows of the lock table with only a name and a writer. */
 export function postgresSettings(writer: GuardedWriter, tables: Tables): SettingStore {
   const table = tables.lock;
   const find = `SELECT writer FROM ${table} WHERE name = $1`;
+  const findAll = `SELECT name, writer FROM ${table} WHERE name >= $1 AND name < $2`;
   const insert = `INSERT INTO ${table} (name, token, heartbeat, timeline, lease_ms, writer)
     SELECT $1, 0, 0, '', 0, $2 WHERE ${writeGuard(tables, 3)} ON CONFLICT DO NOTHING RETURNING writer`;
   const update = `UPDATE ${table} SET writer = $2 WHERE name = $1 AND writer = $3
@@ -22,6 +24,13 @@ export function postgresSettings(writer: GuardedWriter, tables: Tables): Setting
 
   return {
     read: async (name, options = {}) => readRow(settingRow(name), options),
+
+    async list(prefix, options = {}) {
+      const start = settingRow(prefix);
+      const range = [start, pastPrefix(start)];
+      const rows = await writer.lane.read("list settings", options, findAll, range);
+      return new Map(rows.map((row) => [String(row.name).slice(start.length), String(row.writer)]));
+    },
 
     async change(name, from, to, options = {}) {
       const row = checkSetting(name, to);

@@ -14,6 +14,13 @@ export function spannerSettings(connection: Connection, lockTable: string): Sett
       return writer;
     },
 
+    async list(prefix, options = {}) {
+      const start = settingRow(prefix);
+      const sql = `SELECT name, writer FROM \`${lockTable}\` WHERE STARTS_WITH(name, @start)`;
+      const rows = await connection.query("list settings", options, statement(sql, { start }));
+      return new Map(rows.map(([name, value]) => [(name ?? "").slice(start.length), value ?? ""]));
+    },
+
     async change(name, from, to, options = {}) {
       const row = checkSetting(name, to);
       return connection.readWrite("change a setting", options, async (transaction) => {

@@ -28,7 +28,7 @@ interface Row {
 
 const RELEASED = 0;
 /** Sorts after any further character of a name. */
-const LAST_CHARACTER = "\u{10FFFF}";
+export const LAST_CHARACTER = "\u{10FFFF}";
 
 /**
  * Take-overs, renewals and releases are not synced to the disk. All holders and contenders run on one machine, so after

@@ -13,7 +13,7 @@ import type { SettingStore, Store } from "../ports.ts";
 import { Connection } from "./connection.ts";
 import { createFile, newPathProblem } from "./create-file.ts";
 import { fileError, isBusy, storeError } from "./errors.ts";
-import { sqliteLocks } from "./lock.ts";
+import { LAST_CHARACTER, sqliteLocks } from "./lock.ts";
 import { describeLockHolder } from "./lock-holder.ts";
 import { sqliteLog } from "./log.ts";
 import { logRows } from "./log-rows.ts";
@@ -161,6 +161,9 @@ function sqliteSettings(connection: Connection, lockTable: string): SettingStore
   const find = connection.prepare<{ readonly writer: string | null }, [string]>(
     `SELECT writer FROM "${lockTable}" WHERE name = ?`,
   );
+  const findAll = connection.prepare<{ name: string; writer: string | null }, [string, string]>(
+    `SELECT name, writer FROM "${lockTable}" WHERE name >= ? AND name < ?`,
+  );
   const write = connection.prepare<unknown, [string, string]>(
     `INSERT INTO "${lockTable}" (name, writer) VALUES (?, ?)
      ON CONFLICT (name) DO UPDATE SET writer = excluded.writer`,
@@ -170,6 +173,14 @@ function sqliteSettings(connection: Connection, lockTable: string): SettingStore
     async read(name, options = {}) {
       const row = settingRow(name);
       return connection.read("read a setting", options, () => readValue(row));
+    },
+
+    async list(prefix, options = {}) {
+      const start = settingRow(prefix);
+      const rows = await connection.read("list settings", options, () =>
+        findAll.all(start, `${start}${LAST_CHARACTER}`),
+      );
+      return new Map(rows.map(({ name, writer }) => [name.slice(start.length), writer ?? ""]));
     },
 
     async change(name, from, to, options = {}) {

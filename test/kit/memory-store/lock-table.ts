@@ -81,6 +81,11 @@ export class LockTable {
     return this.rows.get(row)?.writer ?? null;
   }
 
+  settings(start: string): Map<string, string> {
+    const rows = [...this.rows].filter(([name]) => name.startsWith(start));
+    return new Map(rows.map(([name, { writer }]) => [name.slice(start.length), writer ?? ""]));
+  }
+
   setSetting(row: string, value: string): void {
     this.rows.set(row, { ...BARE_ROW, writer: value });
   }

@@ -44,6 +44,8 @@ export function memoryStore(tables: MemoryTables, log: boolean, identity: string
     settings: {
       read: (name, options = {}) =>
         run("read a setting", options, ({ locks }) => locks.setting(settingRow(name))),
+      list: (prefix, options = {}) =>
+        run("list settings", options, ({ locks }) => locks.settings(settingRow(prefix))),
       change: (name, from, to, options = {}) =>
         run("change a setting", options, ({ locks }) => {
           const row = checkSetting(name, to);

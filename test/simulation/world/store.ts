@@ -189,6 +189,8 @@ export class StoreLink {
       },
       settings: {
         read: (name, options) => this.#call("read a setting", options, () => settings.read(name)),
+        list: (prefix, options) =>
+          this.#call("list settings", options, () => settings.list(prefix)),
         change: (name, from, to, options) =>
           this.#write("own", "change a setting", options, () => settings.change(name, from, to)),
       },

@@ -44,7 +44,7 @@ export interface LogOptions extends LeaderAccess {
   readonly hasCutOffMember: () => boolean;
   /** Addresses of all members. */
   readonly members: () => readonly string[];
-  /** Names of other clusters' locks that use the same log table. If there are any, no version is deleted. */
+  /** Names of other clusters' locks that use the same log table. If there are any, `retention` has no effect. */
   readonly otherLocks: () => Promise<readonly string[]>;
   /** What declares a state prefix at this node. */
   readonly ownDeclarers: (prefix: string) => MemberDeclarers;

@@ -19,7 +19,8 @@ export class RetentionRule {
     const { otherLocks, logger } = this.term.options;
     const [other] = await otherLocks();
     if (other !== undefined && other !== this.#loggedCluster) {
-      const message = "no version is deleted, since another cluster uses the same log table";
+      const message =
+        "keepVersions and keepAge delete nothing, since another cluster uses the same log table: give each cluster its own tables, or delete a retired one's lock";
       logger.warn(message, { lock: other });
     }
     this.#loggedCluster = other;

@@ -62,8 +62,6 @@ export class StateTrimmer {
   #cursors: TrimCursor[] = [];
   /** `trimmed` of each prefix, as the table has it. */
   readonly #saved = new Map<string, number>();
-  /** Timestamp of the progress's own row. A cursor that has only passed that row stores nothing, so an idle table stays idle. */
-  #savedAt = 0;
   #stepStartedAt = 0;
 
   constructor(
@@ -154,7 +152,6 @@ export class StateTrimmer {
     );
     if (added.length === 0) return;
     const row = await this.term.readRow(TRIM_PROGRESS_KEY);
-    this.#savedAt = row?.timestamp ?? 0;
     const stored = parseTrimProgress(row?.value ?? null);
     for (const prefix of added) {
       const progress = stored.get(prefix) ?? (await this.#firstProgress(prefix));
@@ -202,11 +199,18 @@ export class StateTrimmer {
       const isIdle = job === "trim" && waiting === undefined && cursor.lastWrite <= position;
       this.#rest(cursor, isIdle ? IDLE_MS : COLLECT_MS[job]);
     }
-    const isFar =
-      progress.trimmed - (this.#saved.get(prefix) ?? 0) > UNSAVED_MICROS &&
-      progress.trimmed !== this.#savedAt;
     // The next page of the trimming stores the progress anyway.
-    if (isFar || (due.length > 0 && (hasCaughtUp || job === "erase"))) await this.#save();
+    const hasWorked = due.length > 0 && (hasCaughtUp || job === "erase");
+    if (hasWorked || (await this.#isFarAhead(cursor))) await this.#save();
+  }
+
+  /**
+   * Whether the next leader would have to skip many rows again. A cursor that ends at the progress's own row stores nothing,
+   * whichever cluster wrote that row, so an idle table stays idle.
+   */
+  async #isFarAhead({ prefix, progress }: TrimCursor): Promise<boolean> {
+    if (progress.trimmed - (this.#saved.get(prefix) ?? 0) <= UNSAVED_MICROS) return false;
+    return progress.trimmed !== (await this.term.readRow(TRIM_PROGRESS_KEY))?.timestamp;
   }
 
   /** Stores the limit first, so each list that loses a version fails. */
@@ -245,7 +249,6 @@ export class StateTrimmer {
     const known = new Map(this.#cursors.map(({ prefix, progress }) => [prefix, progress]));
     await this.term.changeRow(TRIM_PROGRESS_KEY, (value) => mergeTrimProgress(value, known));
     for (const [prefix, { trimmed }] of known) this.#saved.set(prefix, trimmed);
-    this.#savedAt = this.timeline.position;
   }
 }
 

@@ -17,15 +17,20 @@ export function formatPrefixSetting(prefixes: readonly string[]): string {
 
 /** `text` is null if no prefix was ever added. Throws `store_failed` for a row that was edited by hand. */
 export function parsePrefixSetting(text: string | null): readonly string[] {
+  const prefixes = tryParsePrefixSetting(text ?? "[]");
+  if (prefixes !== null) return prefixes;
   const problem = "the stored state prefixes are no JSON array of texts";
   const fix = "correct the lock table's row that has state-prefixes/ in its name";
-  let cause: unknown;
+  throw new HedgerowError("store_failed", `${problem}: ${fix}`);
+}
+
+/** null for a row that was edited by hand. */
+export function tryParsePrefixSetting(text: string): readonly string[] | null {
   try {
-    const parsed: unknown = JSON.parse(text ?? "[]");
-    if (Array.isArray(parsed) && parsed.every((each) => typeof each === "string" && each !== ""))
-      return parsed;
-  } catch (error) {
-    cause = error;
+    const parsed: unknown = JSON.parse(text);
+    const isPrefix = (each: unknown): boolean => typeof each === "string" && each !== "";
+    return Array.isArray(parsed) && parsed.every(isPrefix) ? parsed : null;
+  } catch {
+    return null;
   }
-  throw new HedgerowError("store_failed", `${problem}: ${fix}`, { cause });
 }

@@ -5,6 +5,7 @@ import type { CallOptions } from "../../runtime/runtime.ts";
 import type { LogStore, SettingStore } from "../../store/ports.ts";
 import { ALARM_ROWS } from "../read/prefix-rules.ts";
 import { readDespiteOutages } from "../watch/watch-target.ts";
+import { ForeignPrefixes, foreignPrefixError } from "./foreign-prefixes.ts";
 import { PrefixAnnouncer, type UnawareMember } from "./prefix-announcer.ts";
 import { prefixesOverlap, statePrefixesProblem } from "./prefix-checks.ts";
 import { PrefixDeclarers, type PrefixDeclarersOptions } from "./prefix-declarers.ts";
@@ -15,8 +16,6 @@ interface StatePrefixesOptions extends PrefixDeclarersOptions {
   readonly store: LogStore | null;
   readonly settings: SettingStore;
   readonly lockName: string;
-  /** Names of other clusters' locks that use the same tables. */
-  readonly otherLocks: () => Promise<readonly string[]>;
 }
 
 export interface AddPrefixOptions extends CallOptions {
@@ -30,6 +29,7 @@ export interface AddPrefixOptions extends CallOptions {
  */
 export class StatePrefixes {
   readonly declarers: PrefixDeclarers;
+  readonly foreign: ForeignPrefixes;
   readonly #announcer: PrefixAnnouncer;
   readonly #observers = new Set<(prefixes: readonly string[]) => void>();
   #text: string | null = null;
@@ -40,6 +40,7 @@ export class StatePrefixes {
 
   constructor(private readonly options: StatePrefixesOptions) {
     this.declarers = new PrefixDeclarers(options);
+    this.foreign = new ForeignPrefixes(options);
     this.#announcer = new PrefixAnnouncer(options, {
       text: () => this.#text,
       refresh: (call) => this.refresh(call),
@@ -105,7 +106,7 @@ export class StatePrefixes {
 
   /**
    * Adds all of the prefixes or none, and notifies the members. Resolves to false if all existed. Throws
-   * `invalid_argument` for an invalid or overlapping prefix, `conflict` for one with keys, `too_large`, `not_supported`
+   * `invalid_argument` for an invalid or overlapping prefix, also one of another cluster, `conflict` for one with keys, `too_large`, `not_supported`
    * without a log table, and the store's errors.
    */
   async add(
@@ -118,15 +119,19 @@ export class StatePrefixes {
       const message = "states need a log table: start the nodes without an empty --log-table";
       throw new HedgerowError("not_supported", message);
     }
-    return await this.#change(call, async (stored) => {
-      const added = wanted.filter((prefix) => !stored.includes(prefix));
+    let added: readonly string[] = [];
+    const isAdded = await this.#change(call, async (stored) => {
+      added = wanted.filter((prefix) => !stored.includes(prefix));
       if (added.length === 0) return stored;
       const problem = statePrefixesProblem([...stored, ...added]);
       if (problem !== null) throw usageError(problem);
-      await this.#checkOtherClusters(added, call);
+      const overlap = await this.foreign.findOverlap(added, call);
+      if (overlap !== null) throw foreignPrefixError(overlap);
       if (!trimHistory) for (const prefix of added) await checkUnused(store, prefix, call);
       return [...stored, ...added];
     });
+    if (isAdded) await this.#undoIfForeign(added, call);
+    return isAdded;
   }
 
   /** Adds the prefixes of this node's options at its start, after a read. Makes no query if all exist. Throws as `add`. */
@@ -194,16 +199,15 @@ export class StatePrefixes {
     }
   }
 
-  /** The owners of two clusters would run steps of one key at the same time. */
-  async #checkOtherClusters(added: readonly string[], call: CallOptions): Promise<void> {
-    const { otherLocks, settings } = this.options;
-    for (const lock of await otherLocks()) {
-      const theirs = parsePrefixSetting(await settings.read(prefixSettingName(lock), call));
-      const other = theirs.find((each) => added.some((prefix) => prefixesOverlap(prefix, each)));
-      if (other === undefined) continue;
-      const problem = `the cluster ${JSON.stringify(lock)} uses the same tables, and has the state prefix ${JSON.stringify(other)}`;
-      throw usageError(`${problem}: remove it there, or choose another prefix`);
-    }
+  /**
+   * Two clusters that add overlapping prefixes at once may both pass the check before the change. At least one of them
+   * finds the other's prefix afterwards, and takes its own back.
+   */
+  async #undoIfForeign(added: readonly string[], call: CallOptions): Promise<void> {
+    const overlap = await this.foreign.findOverlap(added, call);
+    if (overlap === null) return;
+    await this.#change(call, async (stored) => stored.filter((each) => !added.includes(each)));
+    throw foreignPrefixError(overlap);
   }
 
   /** Resolves to the stored text. */

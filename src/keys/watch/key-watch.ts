@@ -188,11 +188,12 @@ export class KeyWatch {
     return this.options.retention !== null && completeAt !== START.completeAt;
   }
 
-  /** Whether the key is a state or an alarm. Each version is then whole, so a late watcher skips the trimmed ones. */
+  /** Whether the key is a state or an alarm of any cluster. Each version is then whole, so a late watcher skips the trimmed ones. */
   async #isTrimmed(): Promise<boolean> {
     const { statePrefixes } = this.options;
     await statePrefixes.load();
-    return statePrefixes.isTrimmed(this.target.source.key);
+    const { key } = this.target.source;
+    return statePrefixes.isTrimmed(key) || (await statePrefixes.foreign.isTrimmed(key));
   }
 
   #find({ id }: LogCursor): Promise<StoredEntry | null> {

@@ -2,6 +2,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { LogService } from "../../../src/gen/hedgerow/v1/log_pb.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { serve } from "../../../src/rpc/port.ts";
+import { CommitChecker } from "../world/checkers.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { LifetimeStory, LONG_LEASE_MS, MINUTE_MS } from "./lifetime-kit.ts";
 
@@ -51,4 +52,14 @@ export class StateStory extends LifetimeStory {
 
 export function gameOf(index: number): string {
   return `games/${String(index).padStart(4, "0")}`;
+}
+
+/** Two nodes on one table, each the leader of a cluster of its own, without state prefixes. */
+export function twoStateClusters(): StateStory {
+  const configure = (address: string) => ({ lockName: address, label: address });
+  const observer = new CommitChecker(); // the story's own would take one leader for a former one
+  const story = new StateStory({ statePrefixes: [] }, { nodes: 2, configure, observer });
+  story.cluster.scheduler.afterEach = () => {}; // the check for a single leader
+  story.until("both nodes lead", 10_000, () => story.cluster.leaders().length === 2);
+  return story;
 }

@@ -4,7 +4,6 @@ import type { StatePrefixes } from "../../../src/keys/state-prefixes/state-prefi
 import { prefixSettingName } from "../../../src/keys/state-prefixes/prefix-setting.ts";
 import { settingRow } from "../../../src/store/reserved-names.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
-import { CommitChecker } from "../world/checkers.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { MINUTE_MS } from "./lifetime-kit.ts";
 import { StateStory } from "./state-history-kit.ts";
@@ -172,23 +171,4 @@ test("running nodes store their prefixes again after the database has lost the s
   story.cluster.database.deleteLockRow(settingRow(SETTING));
   story.value(prefixesOf(node).refresh());
   expect(story.cluster.database.locks.setting(settingRow(SETTING))).toBe('["games/"]');
-});
-
-test("each cluster on a table has its own prefixes, which must not overlap, and neither trims", () => {
-  const configure = (address: string) => ({ lockName: address, label: address });
-  const observer = new CommitChecker(); // the story's own would take one leader for a former one
-  story = new StateStory({ statePrefixes: [] }, { nodes: 2, configure, observer });
-  story.cluster.scheduler.afterEach = () => {}; // the check for a single leader
-  story.until("both nodes lead", 10_000, () => story.cluster.leaders().length === 2);
-  const [first, second] = story.cluster.nodes as [SimulatedNode, SimulatedNode];
-  story.value(prefixesOf(first).add("games/"));
-  expect(refusalOf(second, "games/")).toContain(
-    `the cluster "${first.address}" uses the same tables`,
-  );
-  story.value(prefixesOf(second).add("orders/"));
-  expect(story.known).toEqual(["games/", "orders/"]);
-  story.putAll(first, "games/1", "a", "b");
-  story.pass(3 * MINUTE_MS);
-  expect(story.history("games/1")).toEqual(["a", "b"]);
-  expect(story.warnings).toEqual([expect.stringContaining("not trimmed, since another cluster")]);
 });

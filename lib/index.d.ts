@@ -2418,7 +2418,7 @@ interface HedgerowOptions {
     /**
      * Number of shards that keys fall into, a prime: 251 for up to 25 nodes, 1021 for up to 100, 4093 for up to 400.
      * Gives each key one owner, for `sendToOwner`, `owned` and `whileOwner`. The same on all nodes; it cannot change
-     * while nodes run. Default: keys have no owners.
+     * while nodes run. Default: with state prefixes the cluster's number, or 251 for a new cluster; else keys have no owners.
      */
     readonly shards?: number | undefined;
     /**
@@ -2428,7 +2428,7 @@ interface HedgerowOptions {
     readonly placement?: PlacementName | undefined;
     /**
      * Prefixes whose keys have a state and an alarm, and keep their older versions only for a minute. The cluster stores
-     * them until `hedgerow states remove`. Needs `shards`. The start fails with `conflict` if a new prefix has keys
+     * them until `hedgerow states remove`. They imply `shards`. The start fails with `conflict` if a new prefix has keys
      * already, and with `invalid_argument` if it overlaps another.
      */
     readonly statePrefixes?: readonly string[] | undefined;
@@ -2501,7 +2501,6 @@ interface HedgerowOptions {
     /**
      * Handlers for keys with a state and an alarm, by the prefix of their keys, as in `{ "games/": keyState(…) }`. The node
      * adds these prefixes as `statePrefixes` does, and their keys never reach `onKey`. The same on all nodes that own keys.
-     * Needs `shards`.
      */
     readonly keyStates?: KeyStates<HedgerowNode> | undefined;
     /** Called once per change, also when the lease expires and when the node stops. */

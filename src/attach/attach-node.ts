@@ -27,7 +27,7 @@ export interface AttachNode {
   readonly election: Election | null;
   /** Its members throw `not_supported` without a store. */
   readonly rotation: Pick<LeaderRotation, "onTaskKeepsFailing">;
-  readonly userHandlers: Pick<UserHandlers, "announce">;
+  readonly userHandlers: Pick<UserHandlers, "announce" | "spreading">;
   /** Throws `not_supported` if keys have no owners. */
   readonly owners: Owners;
   /** Address of the known leader; null if none is known. */

@@ -30,6 +30,14 @@ const LAST_RESULTS_MS = 1_000;
 /** A joining member that is older than this many milliseconds has run without this node. A new node joins sooner. */
 const NEW_MEMBER_MS = 5_000;
 
+/** How a node treats attached processes. Both are false except on a temporary store. */
+export interface AttachMode {
+  /** Whether the node is complete without a process, so reports miss none. */
+  readonly isOptional: boolean;
+  /** Whether a process adds its state prefixes by attaching, which trims the history of keys under them. */
+  readonly addsPrefixes: boolean;
+}
+
 /**
  * The node's side of `attach`: serves the calls of attached processes.
  *
@@ -49,6 +57,7 @@ export class AttachServer {
   constructor(
     private readonly node: AttachNode,
     private readonly runtime: Runtime,
+    readonly mode: AttachMode = { isOptional: false, addsPrefixes: false },
   ) {
     const { logger, address, incarnation, leaseMs } = node.config;
     const attachments = new Attachments({
@@ -69,7 +78,7 @@ export class AttachServer {
     });
   }
 
-  /** Call it before `attach`. Reads the state prefixes again if the request names one that this node does not know yet. */
+  /** Call it before `attach`. If the request names unknown state prefixes, reads the cluster's again, or adds them. */
   async learnPrefixes(
     { stateHandlers }: wire.AttachRequest,
     call: CallOptions = {},
@@ -78,7 +87,10 @@ export class AttachServer {
     if (named.length === 0) return;
     const known = this.#statePrefixes();
     if (named.every(({ prefix }) => known.includes(prefix))) return;
-    await this.node.log.statePrefixes.refresh(call);
+    const { statePrefixes } = this.node.log;
+    if (!this.mode.addsPrefixes) return await statePrefixes.refresh(call);
+    const prefixes = new Set(named.map(({ prefix }) => prefix));
+    await statePrefixes.add([...prefixes], { ...call, trimHistory: true });
   }
 
   attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
@@ -131,6 +143,16 @@ export class AttachServer {
       onKey: roles.handlesKey,
     });
     return this.grants.renew(attachment, request);
+  }
+
+  /** Await it before the response to a renewal. See `UserHandlers.spreading`. */
+  get spreadingHandlers(): Promise<unknown> | null {
+    return this.node.userHandlers.spreading;
+  }
+
+  /** Whether the node needs no process, and has none. Reports then show a node without `--attach`. */
+  get isUnused(): boolean {
+    return this.mode.isOptional && this.#attachments.all().next().done === true;
   }
 
   /** The responses of an attachment's stream, without heartbeats. They end when `signal` aborts. */

@@ -1,5 +1,6 @@
 import { HedgerowError } from "../errors.ts";
 import type { Gossip } from "../members/gossip.ts";
+import type { MemberRecord } from "../members/member.ts";
 import type { Logger } from "../observe/logger.ts";
 import { RelayError } from "./relay-error.ts";
 
@@ -8,6 +9,9 @@ const BITS = { onSend: 1, onBroadcast: 2, onKey: 4, onStream: 8, onStreamBroadca
 
 /** The bits of the library's handlers are this much higher. */
 const LIBRARY_SHIFT = 8;
+
+/** Milliseconds for which a silent member delays a process's first renewal. Gossip tells that member later. */
+const SPREAD_TIMEOUT_MS = 300;
 
 export type HandlerName = keyof typeof BITS;
 /** A service has `--attach` or an `--on-…` flag. */
@@ -24,7 +28,7 @@ export interface UserHandlersOptions {
   /** `host:port` of this node's peer listener. */
   readonly self: string;
   readonly logger: Logger;
-  readonly gossip: Pick<Gossip, "members" | "addHandlers">;
+  readonly gossip: Pick<Gossip, "members" | "addHandlers" | "sync">;
   /** Names of this node's handlers that only give the demo's built-in reply. */
   readonly demoHandlers: readonly string[];
 }
@@ -35,12 +39,40 @@ export interface UserHandlersOptions {
  */
 export class UserHandlers {
   readonly #warned = new Set<HandlerName>();
+  #announcedBits = 0;
+  #spreading: Promise<unknown> | null = null;
 
   constructor(private readonly options: UserHandlersOptions) {}
 
   /** Announces the handlers of an attached process. They count until this node stops, also while the service restarts. */
   announce(handlers: Readonly<Partial<Record<HandlerName, boolean>>>): void {
-    this.options.gossip.addHandlers(handlerBits("service", (name) => handlers[name] === true));
+    const { self, gossip, demoHandlers } = this.options;
+    const bits = handlerBits("service", (name) => handlers[name] === true);
+    gossip.addHandlers(bits);
+    if (demoHandlers.length === 0 || (bits & ~this.#announcedBits) === 0) return;
+    this.#announcedBits |= bits;
+    const others = gossip.members().filter(({ address }) => address !== self);
+    this.#spreading = Promise.allSettled(
+      others.map(({ address }) => gossip.sync(address, SPREAD_TIMEOUT_MS)),
+    );
+  }
+
+  /**
+   * Resolves when the members know the announced handlers, so none gives a demo reply to the process's first message.
+   * Never rejects. null on a node without the demo, and before the first handler.
+   */
+  get spreading(): Promise<unknown> | null {
+    return this.#spreading;
+  }
+
+  /** Takes over the handlers of a member that has left, so the demo stays silent while its service is down. */
+  inherit({ handlers = 0 }: Pick<MemberRecord, "handlers">): void {
+    this.options.gossip.addHandlers(handlers & handlerBits("service", () => true));
+  }
+
+  /** Whether a service of any member has had this handler. */
+  isServed(name: HandlerName): boolean {
+    return this.#anyMemberHas("service", name);
   }
 
   /** Returns a user's handler unchanged, and a handler of the demo that fails while a service has that handler. */
@@ -58,7 +90,7 @@ export class UserHandlers {
   /** Throws a `RelayError` with `no_handler` if a service has a handler of this name. Warns once of one in the library. */
   #checkNoMemberHas(name: HandlerName): void {
     const { self, logger } = this.options;
-    if (this.#anyMemberHas("service", name)) {
+    if (this.isServed(name)) {
       const problem = `no service on ${self} has got the message, though the cluster has one with ${name}`;
       const fix = "run the service beside each node";
       throw new RelayError(new HedgerowError("no_handler", `${problem}: ${fix}`));

@@ -1,6 +1,7 @@
 import { agreeOnLease } from "../lease/cluster-lease.ts";
 import { findLockName } from "../lease/older-release.ts";
 import { otherClustersWarning } from "../lease/other-clusters.ts";
+import { findShardCount } from "../owners/cluster-sharding.ts";
 import { ClusterId } from "../peers/cluster-id.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { Store } from "../store/ports.ts";
@@ -23,18 +24,33 @@ export async function findCluster(checked: CheckedOptions, store: Store | null, 
       "the lock name keeps the white space around it, since a lock with this name exists";
     logger.warn(message, { lock: JSON.stringify(lockName) });
   }
-  const [lease, warning] = await Promise.all([
+  const [lease, warning, implied] = await Promise.all([
     agreeOnLease({ store, clock, lockName, givenMs }),
     otherClustersWarning(store.lock, lockName),
+    impliedSharding(checked, store, lockName),
   ]);
   if (warning !== null) logger.warn(warning);
-  const settings = { lockName, label: labelOf({ ...checked, lockName }), ...lease };
+  const settings = { lockName, label: labelOf({ ...checked, lockName }), ...lease, ...implied };
   const { servers } = store;
   const identity = () => store.identity();
   const database = { lockTable, lockName, identity, servers, clock, logger };
   const cluster = new ClusterId(settings.label, database);
   await cluster.read();
   return { settings, cluster };
+}
+
+/** The settings that state prefixes imply without `shards`; null if they imply none. */
+async function impliedSharding(
+  { sharding, statePrefixes, placement, sharedSettings }: CheckedOptions,
+  store: Store,
+  lockName: string,
+) {
+  if (sharding !== undefined || statePrefixes.length === 0) return null;
+  const shards = await findShardCount({ store, lockName });
+  return {
+    sharding: { shards, placement },
+    sharedSettings: { ...sharedSettings, shards: `${shards}` },
+  };
 }
 
 /** Label that keeps clusters apart. */

@@ -23,6 +23,8 @@ export interface ProcessReporterOptions {
   readonly gossip: Pick<Gossip, "members">;
   /** null if keys have no owners. */
   readonly owners: Pick<Owners, "shardsByNode"> | null;
+  /** Whether keys without an owner are a problem. */
+  readonly needsOwners: () => boolean;
   /** This node's attached processes; undefined without `--attach`. */
   readonly processes: () => MessageInitShape<typeof ProcessStatusSchema>[] | undefined;
   /** Whether the process that is active for the leadership has a `whileLeader` task. */
@@ -49,7 +51,8 @@ export class ProcessReporter {
     const others = asksOthers ? await this.#askOthers() : [];
     const nodes = [this.#own() ?? [], others].flat();
     if (nodes.every(({ error }) => error)) return undefined;
-    const { shards = 0, owners = [] } = this.options.owners?.shardsByNode() ?? {};
+    const { shards = 0, owners = [] } =
+      (this.options.needsOwners() ? this.options.owners?.shardsByNode() : null) ?? {};
     return {
       nodes: nodes.toSorted(({ address: a = "" }, { address: b = "" }) => (a < b ? -1 : 1)),
       shardsWithoutOwner: owners.reduce((rest, owner) => rest - owner.shards.length, shards),

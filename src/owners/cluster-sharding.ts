@@ -5,7 +5,7 @@ import type { Runtime } from "../runtime/runtime.ts";
 import type { SessionRow } from "../store/shard-ports.ts";
 import type { Store } from "../store/ports.ts";
 import { decodeParticipant } from "./participants.ts";
-import type { PlacementName, Sharding } from "./sharding.ts";
+import { DEFAULT_SHARDS, type PlacementName, type Sharding } from "./sharding.ts";
 
 // The number of shards and their placement are a setting in the store, which all nodes of the cluster share.
 
@@ -32,6 +32,12 @@ export async function agreeOnSharding(
     ? ["the cluster's shards are changing", 'wait for "hedgerow shards set", or run it again']
     : [`the cluster's shards are ${current}, this node's ${given}`, "use the same on all nodes"];
   throw new HedgerowError("wrong_cluster", `${problem}: ${fix}`);
+}
+
+/** The number of shards for a node that names none: the cluster's, or the default for a new cluster. */
+export async function findShardCount({ store, lockName }: ShardingStore): Promise<number> {
+  const stored = await store.settings.read(settingOf(lockName));
+  return stored === null ? DEFAULT_SHARDS : shardingOf(stored).shards;
 }
 
 interface ShardingChange extends ShardingStore {

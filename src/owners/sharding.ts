@@ -15,6 +15,8 @@ export interface Sharding {
   readonly placement: PlacementName;
 }
 
+/** Shards of a new cluster whose nodes have state prefixes, and name no number. */
+export const DEFAULT_SHARDS = 251;
 const MAX_SHARDS = 4_093;
 
 export const SHARDS_FIX =

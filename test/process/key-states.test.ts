@@ -47,7 +47,7 @@ test("a game and its alarm outlive their node, and a sender gets a rejection's c
     code: "no_handler",
   });
 
-  const second = await start(options);
+  const second = await start({ ...options, shards: undefined }); // takes the stored number
   await first.stop();
   await expect(second.sendToOwner(KEY, "x", call)).rejects.toMatchObject({
     code: "rejected",
@@ -67,7 +67,7 @@ test("a game and its alarm outlive their node, and a sender gets a rejection's c
 });
 
 test.each<[string, HedgerowOptions]>([
-  ["keyStates: keys have no owners", { shards: undefined }],
+  ["keyStates: states are kept in the store", { store: "none", tls: "none" }],
   ["keyStates: a passive node", { passive: true }],
   ["keyStates: states are kept in the log table", { logTable: "", tls: "none" }],
   ['"games/" overlaps "games/chess/"', { statePrefixes: ["games/chess/"] }],

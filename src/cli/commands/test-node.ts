@@ -56,6 +56,7 @@ async function runTestNode(context: CliContext, config: Config<typeof FLAGS>): P
   const environment = { HEDGEROW_STORE: store }; // counts as a given store
   const { runtime, stop } = context;
   const hooks: TestNodeHooks = {
+    isStoreTemporary: config.store === null,
     testRoutesOf: (parts, logger) => testNodeRoutes(parts, { clock: runtime.clock, logger, stop }),
     async onServing(url, node) {
       await untilReady(context, node);

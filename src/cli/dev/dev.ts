@@ -11,7 +11,7 @@ import { CONTROL_VARIABLE } from "./node-commands.ts";
 import { checkPortsFree, nodeEnvironment, planNodes, serveArguments } from "./plan.ts";
 import { DevSession } from "./session.ts";
 import { devView } from "./view.ts";
-import { checkPrefixesHaveShards } from "../state-prefix-flag.ts";
+import { impliedFlags } from "../serve/implied-flags.ts";
 import { JSON_FLAG, SERVE_FLAGS, typedFlags, values } from "../flags.ts";
 
 export default command({
@@ -49,7 +49,10 @@ export default command({
       shards: SERVE_FLAGS.shards,
       placement: SERVE_FLAGS.placement,
       statePrefix: SERVE_FLAGS.statePrefix,
-      attach: SERVE_FLAGS.attach,
+      attach: {
+        ...SERVE_FLAGS.attach,
+        help: "as for serve; on the temporary store, services also attach without --attach, --shards and --state-prefix",
+      },
       spillMemory: {
         ...SERVE_FLAGS.spillMemory,
         help: "memory of each node for spilled records; empty: an equal share of half of the free memory",
@@ -63,7 +66,6 @@ export default command({
   },
   async run(context, config) {
     // Checks everything before there is anything to clean up.
-    checkPrefixesHaveShards(config);
     const planned = planNodes(config.nodes, config);
     checkPortsFree(planned);
     const temporary = config.store === null ? await mkdtemp(join(tmpdir(), "hedgerow-dev-")) : null;
@@ -78,9 +80,12 @@ export default command({
       HEDGEROW_STORE: store,
       [CONTROL_VARIABLE]: control.url,
     };
+    const isStoreTemporary = temporary !== null;
+    const { attach, attachMode } = impliedFlags(config, { isStoreTemporary });
     const shared = {
       ...config,
       store,
+      isStoreTemporary,
       spillMemory: config.spillMemory ?? Math.floor(defaultMemoryBytes() / config.nodes),
       spillDisk: config.spillDisk ?? DEFAULT_DISK_BYTES,
     };
@@ -99,8 +104,8 @@ export default command({
         control,
         view: devView(context.stdout, config.json, context.environment),
         leaderless: store === NO_STORE,
-        attach: config.attach,
-        ownsStore: temporary !== null,
+        attach: attach && !attachMode.isOptional,
+        ownsStore: isStoreTemporary,
         removesOld: config.keepVersions !== null || config.keepAge !== null,
       }).run();
     } finally {

@@ -20,7 +20,9 @@ type SharedByNodes = Pick<
   ServeConfig,
   "store" | "keepVersions" | "keepAge" | "shards" | "placement" | "statePrefix" | "attach"
 > &
-  Readonly<Record<"peerPort" | "lease" | "spillMemory" | "spillDisk", number>>;
+  Readonly<Record<"peerPort" | "lease" | "spillMemory" | "spillDisk", number>> & {
+    readonly isStoreTemporary?: boolean;
+  };
 
 /** All listeners use the loopback address, so other machines cannot reach the cluster. */
 export const DEV_HOST = "127.0.0.1";
@@ -88,6 +90,7 @@ export function serveArguments(node: PlannedNode, shared: SharedByNodes): string
     ...["--shards", shared.shards?.toString() ?? "", "--placement", shared.placement],
     ...shared.statePrefix.map((prefix) => `--state-prefix=${prefix}`),
     ...(shared.attach ? ["--attach"] : []),
+    ...(shared.isStoreTemporary ? ["--temporary-store"] : []),
     ...["--spill-memory", `${shared.spillMemory}`, "--spill-disk", `${shared.spillDisk}`],
     ...["--log-level", "warn", "--log-format", "pretty"],
     "--stop-with-stdin",

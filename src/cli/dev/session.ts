@@ -20,7 +20,7 @@ interface SessionOptions {
   readonly control: ControlServer;
   /** Whether the nodes have no store, and so no leader. */
   readonly leaderless: boolean;
-  /** Whether the nodes run with `--attach`. */
+  /** Whether each node expects an attached process, as with `--attach`. */
   readonly attach: boolean;
   readonly removesOld: boolean;
   /** Whether only this cluster uses the database. Then `dev` may write a key to check the database. */

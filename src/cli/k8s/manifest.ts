@@ -1,7 +1,7 @@
 import { usageError } from "../../errors.ts";
 import { postgres } from "../../store/postgres/adapter.ts";
 import { command } from "../command.ts";
-import { checkPrefixesHaveShards } from "../state-prefix-flag.ts";
+import { isTyped } from "../flag.ts";
 import { JSON_FLAG } from "../flags.ts";
 import { printJson } from "../output.ts";
 import {
@@ -24,17 +24,27 @@ const SERVICE_HINT = `replace ${SERVICE_TO_EDIT} in this manifest, or give --ser
 
 export default command({
   flags: { ...MANIFEST_FLAGS, ...JSON_FLAG },
-  async run({ argv, stdout, stderr }, flags) {
+  async run({ argv, stdout, stderr }, given) {
+    const flags = withImpliedMode(given, argv);
     checkMode(flags);
     checkStore(flags, argv);
     const config = await configOf(flags);
     const toEdit = hints(config);
     const yaml = toEdit.map((hint) => `# ${hint}\n`).join("") + manifestOf(config);
     if (toEdit.length > 0) stderr.write(`hedgerow k8s manifest: ${toEdit.join("; ")}\n`);
-    if (!flags.json) stdout.write(yaml);
+    if (!given.json) stdout.write(yaml);
     else printJson(stdout, { apiVersion: "v1", kind: "List", items: Bun.YAML.parse(yaml) });
   },
 });
+
+/** `--state-prefix` without `--shards` implies `--attach` in the nodes, which then need a service beside them. */
+function withImpliedMode(flags: ManifestFlags, argv: readonly string[]): ManifestFlags {
+  const { mode, shards, statePrefix } = flags;
+  if (mode !== "binary" || shards !== null || statePrefix.length === 0) return flags;
+  if (!isTyped(argv, "mode")) return { ...flags, mode: "attach" };
+  const fix = "whose pods run no service: give --mode attach, or --shards";
+  throw usageError(`--state-prefix alone does not fit --mode binary, ${fix}`);
+}
 
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */
 function checkMode(flags: ManifestFlags): void {
@@ -44,7 +54,6 @@ function checkMode(flags: ManifestFlags): void {
     throw usageError(`--service-image does not fit --mode binary, ${fix}`);
   }
   if (mode !== "library") {
-    checkPrefixesHaveShards(flags);
     if (!http) return;
     throw usageError(
       `--http does not fit --mode ${mode}, which always has that listener: leave it out`,

@@ -109,11 +109,11 @@ export const MANIFEST_FLAGS = {
     },
     shards: {
       ...values.optionalShards,
-      help: "number of shards, a prime, such as 251 for up to 25 pods; empty: keys have no owners",
+      help: "number of shards, a prime, such as 251 for up to 25 pods; empty: keys have no owners, except with --state-prefix",
     },
     statePrefix: {
       ...values.statePrefixList,
-      help: "each key with this prefix has a state and an alarm; needs --shards",
+      help: "each key with this prefix has a state and an alarm; without --shards it implies the stored shards or 251, and --mode attach as the default",
     },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {

@@ -1,3 +1,4 @@
+import type { AttachMode } from "../../attach/attach-server.ts";
 import { usageError } from "../../errors.ts";
 import type { ClientListeners } from "../../http/client-listeners.ts";
 import type { Core, NodeDependencies } from "../../node/core.ts";
@@ -7,11 +8,12 @@ import type { ServeConfig } from "../flags.ts";
 /** Loads the part that serves attached processes; undefined without `--attach`. Throws `invalid_argument`. */
 export async function loadAttachServer(
   config: ServeConfig,
+  mode: AttachMode,
 ): Promise<NodeDependencies["createAttachServer"]> {
   if (!config.attach) return undefined;
   refuseExcludedFlags(config);
   const { AttachServer } = await import("../../attach/attach-server.ts");
-  return (node, runtime) => new AttachServer(node, runtime);
+  return (node, runtime) => new AttachServer(node, runtime, mode);
 }
 
 /** Serves only the attached processes of a stopping node, until they have let go of their grants and messages. */

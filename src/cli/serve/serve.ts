@@ -25,6 +25,7 @@ import { flagName } from "../flag.ts";
 import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from "../flags.ts";
 import { awaitAttachedProcesses, loadAttachServer } from "./attach.ts";
 import { collectUnderStreams, collectAfterBursts } from "./garbage-collection.ts";
+import { haveKeysOwners, impliedFlags } from "./implied-flags.ts";
 import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";
@@ -39,6 +40,11 @@ export default command({
         hidden: true,
         help: "stop when stdin ends, that is, when the parent process exits",
       },
+      temporaryStore: {
+        ...values.SWITCH,
+        hidden: true,
+        help: "the parent process deletes the store at its end, so attached processes need no flags",
+      },
     }),
   },
   warn: (context, config, warning) => stderrLog(context, config).warn(warning),
@@ -49,7 +55,7 @@ export default command({
     if (stdin !== null && isolation !== undefined)
       void runNodeCommands(stdin, isolation).then(ended.resolve, ended.resolve);
     try {
-      await serve(context, config, { ended, isolation });
+      await serve(context, config, { ended, isolation, isStoreTemporary: config.temporaryStore });
     } finally {
       await stdin?.cancel(); // an open reader would keep the process
     }
@@ -67,6 +73,8 @@ type OnServing = (url: string, node: Pick<HedgerowNode, "ready">) => Promise<voi
 
 /** The additions of `hedgerow test-node` to a node. */
 export interface TestNodeHooks {
+  /** Whether the store is deleted at the end. */
+  readonly isStoreTemporary: boolean;
   readonly onServing: OnServing;
   readonly testRoutesOf: (parts: ClientParts, logger: Logger) => DevelopmentRoutes["testRoutes"];
 }
@@ -101,10 +109,13 @@ function stderrLog({ runtime, stderr }: CliContext, config: ServeConfig): Logger
 /** Binds the users' port first, so nothing has started if the port is taken. */
 async function serve(
   context: CliContext,
-  config: ServeConfig,
-  { ended, isolation, onServing, testRoutesOf }: Controls,
+  given: ServeConfig,
+  { ended, isolation, onServing, testRoutesOf, isStoreTemporary = false }: Controls,
 ): Promise<void> {
   const { clock } = context.runtime;
+  const isAttachSet = Boolean(context.environment.HEDGEROW_ATTACH);
+  const { attachMode, ...implied } = impliedFlags(given, { isStoreTemporary, isAttachSet });
+  const config = { ...given, ...implied };
   await checkListeners(config);
   await using closing = new AsyncDisposableStack();
   const lines = stderrLog(context, config);
@@ -117,15 +128,15 @@ async function serve(
   for (const warning of variableWarnings(context.environment, known)) logger.warn(warning);
   warnOfOpenListeners(config, logger);
   const started = Promise.withResolvers<HedgerowNode>();
-  const createAttachServer = await loadAttachServer(config);
+  const createAttachServer = await loadAttachServer(config, attachMode);
   const sidecar = await openSidecar(config, started.promise, { runtime: context.runtime, logger });
   closing.defer(() => sidecar.close());
   const host = hostname();
   let address = config.peerAddr;
   const demo =
-    config.passive || config.attach
+    config.passive || (config.attach && !attachMode.isOptional)
       ? {}
-      : demoHandlers({ hostname: host, address: () => address, clock }, config.shards !== null);
+      : demoHandlers({ hostname: host, address: () => address, clock }, haveKeysOwners(given));
   const options = {
     ...optionsOf(config),
     route: routeOf(config, logger),
@@ -215,7 +226,7 @@ function tlsOf({ tls, tlsCert: cert, tlsKey: key, tlsCa: ca }: ServeConfig) {
 
 /** Throws `invalid_argument` if a part is missing. */
 function routeOf(config: ServeConfig, logger: Logger) {
-  const { route, routeTo, routeKey, routeHeader, routeHealth, routeDrain, shards } = config;
+  const { route, routeTo, routeKey, routeHeader, routeHealth, routeDrain } = config;
   if (route === null && routeTo === null) {
     refuseRouteDetails(config, logger);
     return undefined;
@@ -224,7 +235,7 @@ function routeOf(config: ServeConfig, logger: Logger) {
     const message = "--route is where clients connect, --route-to your service: give both";
     throw usageError(message);
   }
-  if (shards === null) {
+  if (!haveKeysOwners(config)) {
     const message = `--route ${route}: keys have no owners: give all nodes --shards, such as 251`;
     throw usageError(message);
   }

@@ -8,6 +8,7 @@ import { fetchLimit } from "../../runtime/system.ts";
 import type { Callbacks } from "../../sidecar/callbacks.ts";
 import { flagName } from "../flag.ts";
 import { DEFAULT_CALLBACK_GRACE_MS, type ServeConfig } from "../flags.ts";
+import { haveKeysOwners } from "./implied-flags.ts";
 
 /**
  * Handlers that forward messages to the services named by the flags. `node` resolves when the node has started.
@@ -29,7 +30,7 @@ export async function openSidecar(
   for (const [key, url] of Object.entries({ onSend, onBroadcast, onKey })) {
     if (config.passive && url !== null) throw passiveError(flagName(key));
   }
-  if (onKey !== null && config.shards === null) {
+  if (onKey !== null && !haveKeysOwners(config)) {
     const message = `--on-key ${onKey.href}: keys have no owners: give all nodes --shards, such as 251`;
     throw usageError(message);
   }

@@ -24,7 +24,12 @@ export function attachmentRoutes(node: HedgerowNode, parts: ClientParts): PeerRo
       await server.learnPrefixes(request, call);
       return server.attach(request);
     }),
-    serve(method.renewAttachment, async (request) => serverOf(parts).renew(request)),
+    serve(method.renewAttachment, async (request) => {
+      const server = serverOf(parts);
+      const response = server.renew(request);
+      await server.spreadingHandlers;
+      return response;
+    }),
     serve(method.finishDeliveries, async (request) => {
       serverOf(parts).finish(request);
       return {};

@@ -95,8 +95,7 @@ export class TestNodeCalls {
     }
     if (alarm !== null && result.kind === "no_handler")
       throw new HedgerowError("no_handler", result.error);
-    const fix =
-      "start the node with the key's state prefix, and send a message whose step sets one";
+    const fix = "use a key under a state prefix, and send it a message whose step sets one";
     throw new HedgerowError("not_found", `the key ${name} has no alarm: ${fix}`);
   }
 
@@ -148,8 +147,12 @@ export class TestNodeCalls {
 
   get #attachServer(): AttachServer {
     const { attachServer } = this.parts;
-    if (attachServer !== null) return attachServer;
-    const message = "no service can attach to this test node: start it with the option attach";
+    if (attachServer !== null && !attachServer.isUnused) return attachServer;
+    // Older releases gave this code for a node without options, which no service could attach to.
+    const message =
+      attachServer === null
+        ? "no service can attach to this test node: start it with the option attach"
+        : "no service is attached to this test node: attach one, and wait until it has the role";
     throw new HedgerowError("not_supported", message);
   }
 

@@ -174,7 +174,7 @@ export interface HedgerowOptions {
   /**
    * Number of shards that keys fall into, a prime: 251 for up to 25 nodes, 1021 for up to 100, 4093 for up to 400.
    * Gives each key one owner, for `sendToOwner`, `owned` and `whileOwner`. The same on all nodes; it cannot change
-   * while nodes run. Default: keys have no owners.
+   * while nodes run. Default: with state prefixes the cluster's number, or 251 for a new cluster; else keys have no owners.
    */
   readonly shards?: number | undefined;
   /**
@@ -184,7 +184,7 @@ export interface HedgerowOptions {
   readonly placement?: PlacementName | undefined;
   /**
    * Prefixes whose keys have a state and an alarm, and keep their older versions only for a minute. The cluster stores
-   * them until `hedgerow states remove`. Needs `shards`. The start fails with `conflict` if a new prefix has keys
+   * them until `hedgerow states remove`. They imply `shards`. The start fails with `conflict` if a new prefix has keys
    * already, and with `invalid_argument` if it overlaps another.
    */
   readonly statePrefixes?: readonly string[] | undefined;
@@ -259,7 +259,6 @@ export interface HedgerowOptions {
   /**
    * Handlers for keys with a state and an alarm, by the prefix of their keys, as in `{ "games/": keyState(…) }`. The node
    * adds these prefixes as `statePrefixes` does, and their keys never reach `onKey`. The same on all nodes that own keys.
-   * Needs `shards`.
    */
   readonly keyStates?: KeyStates<HedgerowNode> | undefined;
   /** Called once per change, also when the lease expires and when the node stops. */
@@ -560,7 +559,7 @@ export function checkOptions(options: HedgerowOptions) {
       compression: data.spillCompression,
     },
     limits: { ...DEFAULT_STREAM_LIMITS, maxMessageBytes, maxStreams },
-    sharding: shardingOf(data),
+    sharding: shardingOf(data, statePrefixes),
     statePrefixes,
     sharder: typeof sharder === "string" ? { algorithm: sharder } : sharder,
     tls: tlsOf(data),
@@ -599,7 +598,7 @@ function passiveOptions(given: HedgerowOptions) {
 
 /** The prefixes of `statePrefixes` and `keyStates`. Throws `invalid_argument`, also if the node cannot keep states. */
 function statePrefixesOf(given: GivenOptions): readonly string[] {
-  const { keyStates, statePrefixes, shards, logTable, passive } = given;
+  const { keyStates, statePrefixes, store, logTable, passive } = given;
   if (keyStates !== undefined) checkKeyStates("keyStates", keyStates);
   const handled = Object.keys(keyStates ?? {});
   const prefixes = [...new Set([...statePrefixes, ...handled])];
@@ -608,21 +607,22 @@ function statePrefixesOf(given: GivenOptions): readonly string[] {
   const option = handled.length > 0 ? "keyStates" : "statePrefixes (--state-prefix)";
   const problem = statePrefixesProblem(prefixes);
   if (problem !== null) throw usageError(`${option}: ${problem}`);
-  if (shards === null)
-    throw usageError(
-      `${option}: keys have no owners: give all nodes shards (--shards), such as 251`,
-    );
+  if (store === NO_STORE)
+    throw usageError(`${option}: states are kept in the store, and there is none: name one`);
   if (logTable === null)
     throw usageError(`${option}: states are kept in the log table, and there is none: name one`);
   return prefixes;
 }
 
-/** Throws `invalid_argument` for an invalid number of shards, and for options that need `shards` without it. */
-function shardingOf(given: GivenOptions): Sharding | undefined {
+/**
+ * Undefined without `shards`: state prefixes then imply them, in `findCluster`. Throws `invalid_argument` for an invalid
+ * number of shards, and for options that need shards without any.
+ */
+function shardingOf(given: GivenOptions, statePrefixes: readonly string[]): Sharding | undefined {
   const { store, shards, placement, onKey, route } = given;
   if (shards === null) {
     const dependent = onKey !== undefined ? "onKey" : route !== undefined ? "route" : null;
-    if (dependent === null) return undefined;
+    if (dependent === null || statePrefixes.length > 0) return undefined;
     const message = `${dependent}: keys have owners only with the option shards: give all nodes one, such as 251`;
     throw usageError(message);
   }

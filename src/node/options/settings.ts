@@ -172,7 +172,7 @@ export const SETTINGS = {
       ...kinds.optionalShards,
       option: "shards",
       isShared: true,
-      help: "number of shards, a prime, such as 251 for up to 25 nodes; gives each key one owner; same on all nodes; empty: keys have no owners",
+      help: "number of shards, a prime, such as 251 for up to 25 nodes; gives each key one owner; same on all nodes; empty: keys have no owners, except with --state-prefix",
     },
     placement: {
       ...kinds.word("HOW", PLACEMENTS),
@@ -184,7 +184,7 @@ export const SETTINGS = {
     statePrefix: {
       ...kinds.statePrefixList,
       option: "statePrefixes",
-      help: "each key with this prefix has a state and an alarm, and keeps its older versions only for a minute; the cluster stores the prefix until you remove it; needs --shards",
+      help: "each key with this prefix has a state and an alarm, and keeps its older versions only for a minute; the cluster stores the prefix until you remove it; without --shards it implies the stored shards or 251, and --attach unless a callback or route is given",
     },
     route: {
       ...kinds.optionalListenAddress,

@@ -85,7 +85,7 @@ test("an alarm rings on request, at a node and offline", async () => {
   await withStates.stop();
 });
 
-test("without attach no role can be revoked", async () => {
+test("without a service no role can be revoked", async () => {
   const error = await node.revokeKey("a").catch((error) => error);
   expect([error.constructor, error.code]).toEqual([HedgerowError, "not_supported"]);
   await expect(node.revokeKey()).rejects.toThrow("key is undefined: give a string");

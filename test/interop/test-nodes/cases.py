@@ -72,8 +72,8 @@ def test_a_service_loses_a_revoked_role_and_gets_it_again(hedgerow_node: Node) -
             assert int(claims.get().token) > int(old.token)
 
 
-def test_without_attach_no_role_can_be_revoked(hedgerow_node: Node) -> None:
-    with pytest.raises(hedgerow.NotSupportedError, match="start it with the option attach"):
+def test_without_a_service_no_role_can_be_revoked(hedgerow_node: Node) -> None:
+    with pytest.raises(hedgerow.NotSupportedError, match="no service is attached"):
         hedgerow_node.revoke_key("a")
 
 

@@ -112,7 +112,7 @@ func TestAServiceLosesARevokedRoleAndGetsItAgain(t *testing.T) {
 }
 
 func TestRevokingARoleThatNoServiceCanHaveFails(t *testing.T) {
-	expectFailure(t, "RevokeKey: no service can attach", func(t testing.TB) { hedgerowtest.Start(t).RevokeKey("a") })
+	expectFailure(t, "RevokeKey: no service is attached", func(t testing.TB) { hedgerowtest.Start(t).RevokeKey("a") })
 	expectFailure(t, "RevokeLeadership: no attached process leads", func(t testing.TB) {
 		hedgerowtest.Start(t, hedgerowtest.Attach()).RevokeLeadership()
 	})

@@ -68,7 +68,7 @@ test("a node without shards adds no prefix", async () => {
 });
 
 test.each<[HedgerowOptions, string]>([
-  [{ statePrefixes: ["games/"] }, "keys have no owners"],
+  [{ statePrefixes: ["games/"], store: "none", tls: "none" }, "kept in the store"],
   [{ statePrefixes: ["games/"], shards: 7, logTable: "", tls: "none" }, "log table"],
   [{ statePrefixes: [""], shards: 7 }, "is empty"],
   [{ statePrefixes: ["a,b/"], shards: 7 }, "has a comma"],
@@ -78,12 +78,16 @@ test.each<[HedgerowOptions, string]>([
   expect(() => checkOptions(options)).toThrow(problem);
 });
 
-test("dev and k8s manifest refuse --state-prefix without --shards, and the manifest passes it on", async () => {
+test("in k8s manifest --state-prefix alone implies --mode attach, and the nodes get the prefixes", async () => {
   const prefixes = ["--state-prefix", "games/", "--state-prefix", "$(a)/"];
-  for (const command of [["dev"], ["k8s", "manifest"]]) {
-    const { code, stderr } = await cli([...command, ...prefixes]);
-    expect([code, stderr]).toEqual([2, expect.stringContaining("give --shards")]);
-  }
-  const { stdout } = await cli(["k8s", "manifest", "--shards", "7", ...prefixes]);
+  const manifest = (...flags: string[]) => cli(["k8s", "manifest", ...prefixes, ...flags]);
+  const implied = await manifest();
+  expect(implied).toEqual(await manifest("--mode", "attach"));
+  expect(implied.stdout).toContain('"--attach"');
+  expect(implied.stdout).not.toContain("HEDGEROW_SHARDS");
+  const { code, stderr } = await manifest("--mode", "binary");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("give --mode attach, or --shards")]);
+  const { stdout } = await manifest("--shards", "7");
+  expect(stdout).not.toContain('"--attach"');
   expect(stdout).toMatch(/name: HEDGEROW_STATE_PREFIX\s+value: "games\/,\$\$\(a\)\/"/);
 });

@@ -17,7 +17,9 @@ let last: readonly string[] = [];
 export const ownersPoller = new Poller(async () => {
   try {
     const owners = ownerOfEachShard(await call("Shards"));
-    byId("owners").hidden = false;
+    // The nodes of `dev` have shards whether or not a service will own keys.
+    const isDev = document.getElementById("dev-nodes") !== null;
+    if (!isDev || owners.some((owner) => owner !== NO_OWNER)) byId("owners").hidden = false;
     showText("owners-note", `${counted(owners.length, "shard")}, from left to right`);
     const byOwner = Map.groupBy(owners.keys(), (shard) => owners[shard] ?? NO_OWNER);
     const rows = [...byOwner].toSorted(([a], [b]) => a.localeCompare(b));

@@ -4,6 +4,7 @@ import { checkValue } from "../../limits.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
 import type { CliContext } from "../context.ts";
 import { chunksUntil } from "../operand.ts";
+import { malformedAlarmWarning } from "./alarm-warning.ts";
 import { unpackedChunks } from "./gzip-chunks.ts";
 import type { InputEntry } from "./input-format.ts";
 import { JsonReader } from "./json-reader.ts";
@@ -44,7 +45,7 @@ export async function readInput(
     for await (const entry of readEntries(reader, leaseTtlMs)) {
       const problem = entry.problem ?? limitProblem(entry) ?? addToSpool(spool, entry);
       if (problem !== undefined) invalid++;
-      const remark = problem ?? entry.warning;
+      const remark = problem ?? entry.warning ?? malformedAlarmWarning(entry);
       if (remark !== undefined)
         await progress.remark(`${entry.position}, ${quotedKey(entry.key)}: ${remark}`);
       progress.update("read", spool.count + invalid);

@@ -154,3 +154,20 @@ test("an import of alarms under no state prefix names the command that lets them
     expect.stringMatching(/^2 alarms .*"orders\/1".*states add PREFIX --trim-history"\n$/),
   ]);
 });
+
+test("an import names the line of each malformed alarm, and stores it as it is", async () => {
+  const { node, run } = await startStateNode(["games/"]);
+  const valid = ['{"at":4102444800000}', alarm("x")];
+  const malformed = ["tomorrow", '{"at":"2099-01-01"}', '{"at":"2099","error":"x"}', "{}"];
+  const input = exportOf(
+    [...valid, ...malformed].map((value, i) => ({ key: `__alarms/games/${i}`, value })),
+  );
+  const { code, stdout, stderr } = await run(["import"], input);
+  expect(stderr.trimEnd().split("\n")).toEqual(
+    [2, 3, 4, 5].map((i) =>
+      expect.stringMatching(`^line ${i + 2}, "__alarms/games/${i}": .*malformed.*milliseconds`),
+    ),
+  );
+  expect([code, stdout]).toEqual([0, "6 keys: 6 created\n"]);
+  expect((await node.getEntry("__alarms/games/2"))?.value).toBe("tomorrow");
+});

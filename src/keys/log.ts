@@ -146,6 +146,7 @@ function openParts(options: StoredLogOptions): LogParts {
     random: options.runtime.random,
     format,
     logClock,
+    hasState: (key) => options.statePrefixes.prefixOf(key) !== null,
     onCommit: (token, rows, timestamps) => {
       reader.committed(
         token,

@@ -26,6 +26,7 @@ import {
   type Write,
   writeBytes,
 } from "../write.ts";
+import { droppedAlarms } from "./dropped-alarms.ts";
 import { type Candidate, judge, type Plan, BatchSnapshot } from "./judge.ts";
 import type { LogClock } from "./log-clock.ts";
 
@@ -89,6 +90,8 @@ export interface CommitterOptions {
   readonly self: string;
   readonly onCommit: CommitListener;
   readonly purgeDue: PurgeDue;
+  /** Whether a key is under a state prefix. Default: none is. */
+  readonly hasState?: (key: string) => boolean;
   /** Called when the store cannot write a key. */
   readonly onKeyFailure: (error: HedgerowError) => void;
   /** Aborts when the node stops. Queued writes then fail, and are never written. */
@@ -140,9 +143,8 @@ export class Committer {
 
   #submit(write: Write, limits: WriteLimits, background: BackgroundKind | null): Promise<number> {
     if (this.#authority() === null) return Promise.reject(this.#inactiveError(write));
-    const { self, random } = this.options;
     return new Promise((resolve, reject) => {
-      const queued = new QueuedWrite(write, rowsOf(write, self, random), limits, resolve, reject);
+      const queued = new QueuedWrite(write, rowsOf(write, this.options), limits, resolve, reject);
       queued.background = background;
       this.#deadlines.add(queued);
       this.#enqueue(queued);
@@ -442,17 +444,20 @@ export class Committer {
   }
 }
 
-function rowsOf(write: Write, address: string, random: Pick<Random, "id">): Entry[] {
+function rowsOf(write: Write, { self, random, hasState }: CommitterOptions): Entry[] {
   const rowOf = ({ key, value, mark }: Change, id: string): Entry => ({
     key,
     id,
     value,
-    leader: withMark(address, mark),
+    leader: withMark(self, mark),
   });
   const rows = write.changes.map((change) => rowOf(change, write.id));
   for (const due of dueRows(write)) {
     rows.push(rowOf(due, due.isAppended ? random.id() : NO_APPEND_ID));
   }
+  // The write's id may be the user's, which the alarm's key could have already.
+  if (hasState)
+    for (const alarm of droppedAlarms(write, hasState)) rows.push(rowOf(alarm, random.id()));
   return rows;
 }
 

@@ -22,7 +22,7 @@ import { type Condition, callOf, isRepeatable, unconfirmedError, type Write } fr
 /** A write that waits for its verdict. */
 export interface Candidate {
   readonly write: Write;
-  /** One row for each change, then the write's due rows. */
+  /** One row for each change, then the write's due rows and dropped alarms. */
   readonly rows: readonly Entry[];
   /** Last time at which the write may take effect, by the database's clock. */
   readonly validUntil: number;

@@ -67,6 +67,14 @@ const rung = (at = 110) =>
     .commit(at + 1, { writer: "r", alarm: null });
 const overwritten = () => written().commit(10, { writer: "d", isDirect: true });
 
+test("an alarm that fires for the state after a direct deletion is a violation", () => {
+  const story = armed()
+    .commit(10, { writer: "", isDirect: true })
+    .commit(20, { writer: "put", isDirect: true })
+    .run("r", 120, "put");
+  expect(story.check()).toEqual(["replaced alarm"]);
+});
+
 test.each<[string, Story]>([
   ["an alarm that rings", rung()],
   [

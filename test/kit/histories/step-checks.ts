@@ -36,8 +36,6 @@ interface ExpectedAlarm {
   readonly dueAt: number;
   /** Its time in the setter's commit. */
   readonly storedAt: number | undefined;
-  /** Whether a direct deletion has taken its state, after which the alarm may be dropped. */
-  readonly mayBeDropped: boolean;
 }
 
 /** A version of a state. */
@@ -113,7 +111,7 @@ class KeyChecker {
     const run = commit.isDirect ? null : this.#authorOf(commit);
     let { alarm } = this.#newest;
     if (run !== null) alarm = this.#checkStoredStep(run, commit);
-    else if (writer === "") alarm &&= { ...alarm, mayBeDropped: true };
+    else if (writer === "") alarm = null;
     this.#versions.push({ writer, run, alarm, at: commit.at, seenAt: commit.seenAt });
   }
 
@@ -156,7 +154,7 @@ class KeyChecker {
       const dueAt = (run.wallAt ?? run.at) + (run.delayMs ?? 0);
       const storedAt = commit.alarm?.at;
       if (storedAt === undefined) this.#report("not together", `${describe(run)} lacks its alarm`);
-      return { setter: run, dueAt, storedAt, mayBeDropped: false };
+      return { setter: run, dueAt, storedAt };
     }
     if (isAlarm || run.verb === "cancel" || run.verb === "delete") {
       if (this.#hasAlarmRow) this.#report("not together", `${describe(run)} has left the alarm`);
@@ -172,7 +170,7 @@ class KeyChecker {
     const expected = this.#newest.alarm;
     const isAllowed = alarm
       ? expected !== null && (alarm.attempts !== undefined || alarm.at === expected.storedAt)
-      : expected === null || expected.mayBeDropped;
+      : expected === null;
     if (!isAllowed)
       this.#report("not together", `no step has made the alarm ${JSON.stringify(alarm)} at ${at}`);
   }
@@ -247,7 +245,7 @@ class KeyChecker {
     const { writer, alarm } = this.#newest;
     if (end.writer !== writer)
       this.#report("wrong version", `the key has "${end.writer}", but its watcher "${writer}"`);
-    const isMissing = end.alarm === "none" && alarm !== null && !alarm.mayBeDropped;
+    const isMissing = end.alarm === "none" && alarm !== null;
     if (isMissing || end.alarm === "pending")
       this.#report("never rang", `the alarm of ${alarm?.setter.id} is listed as ${end.alarm}`);
   }

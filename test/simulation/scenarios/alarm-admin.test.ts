@@ -1,4 +1,4 @@
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { create, toJson } from "@bufbuild/protobuf";
 import { AlarmPhase, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { alarmRoutes } from "../../../src/http/api/alarms.ts";
@@ -145,13 +145,21 @@ test("a retry leaves an alarm alone that a step has replaced since the read", ()
   ]);
 });
 
+/** Deletes the states with a prefix, and leaves their alarms. */
+function deleteAsOlderLeader(story: AlarmStory, prefix: string): void {
+  const { statePrefixes, writer } = story.leader.core.log;
+  const prefixOf = spyOn(statePrefixes, "prefixOf").mockReturnValue(null);
+  story.value(writer.removePrefix("delete", prefix));
+  prefixOf.mockRestore();
+}
+
 test("the sweep drops far and failed alarms whose states were deleted, and keeps the others", () => {
   const story = new AlarmStory(QUIET);
   const keys = story.keys("games/a", 1_200);
   for (const [i, key] of keys.entries())
     story.insert(key, i % 2 ? FAILED : { at: story.wallMs + HOUR_MS });
   story.insert("games/b", FAILED);
-  story.value(story.leader.core.log.writer.removePrefix("delete", "games/a"));
+  deleteAsOlderLeader(story, "games/a");
   story.pass(SWEEP_PAUSE_MS.usual + 1_000);
   expect(storedKeys(story)).toEqual(["games/b"]);
   expect(story.counts()).toMatchObject({ pending: 0, failed: 1 });
@@ -173,7 +181,7 @@ test.each(["state", "alarm"])(
   (row) => {
     const { story, hook } = racingStory("lookUp");
     const at = story.setAlarms(["games/1"], HOUR_MS);
-    story.value(story.leader.core.log.writer.remove("delete", "games/1"));
+    deleteAsOlderLeader(story, "games/1");
     hook.race = () => {
       if (row === "alarm") story.insert("games/1", { at }, false);
       else story.cluster.database.insertLogRow("games/1", "again", "{}", "elsewhere:1");

@@ -157,10 +157,9 @@ test("a message whose every run meets a direct write fails after three runs, and
   expect(story.game?.moves).toBe(40);
 });
 
-test("the alarm of a state that was deleted directly is dropped when the key is loaded", () => {
+test("an alarm without a state is dropped when the key is loaded", () => {
   const story = new StepStory();
-  story.send("move alarm:60000");
-  story.value(story.client.core.log.writer.remove("delete", KEY));
+  story.put({ at: Math.ceil(story.wallMs) + 60_000 }, ALARM_ROWS + KEY);
   const alarmTimes: unknown[] = [];
   story.handlers.beforeMessage = ({ alarmTime }) => alarmTimes.push(alarmTime);
   expect(story.send("")).toBe("0");

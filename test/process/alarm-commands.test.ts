@@ -15,11 +15,21 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
   const keysOf = async (...words: string[]) =>
     (await listed(...words)).alarms.map(({ key }: { key: string }) => key);
   await shop.addOneOfEach();
+  const cause = {
+    text: expect.stringContaining("no handler"),
+    count: 1,
+    key: "games/7",
+    error: expect.stringContaining('"games/"'),
+  };
   const prefixes = [
-    { prefix: "games/", pending: 1, late: 1, failed: 0 },
+    { prefix: "games/", pending: 1, late: 1, failed: 0, lateCauses: [cause] },
     { prefix: "orders/", pending: 1, late: 0, failed: 1 },
   ];
-  await until("the leader counts", async () => Bun.deepEquals((await listed()).prefixes, prefixes));
+  await until("the leader counts", async () => {
+    const [games, orders] = (await listed()).prefixes;
+    return games.lateCauses?.[0].error && orders.pending === 1 && orders.failed === 1;
+  });
+  expect((await listed()).prefixes).toEqual(prefixes);
 
   const error = expect.stringContaining(DECLINED);
   expect((await listed("list")).alarms).toEqual([
@@ -30,6 +40,8 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
     "PREFIX   PENDING  LATE  FAILED",
     "games/   1        1     0",
     "orders/  1        0     1",
+    "",
+    expect.stringMatching(/^1 late under games\/, such as "games\/7", since .* no handler/),
     "",
     expect.stringMatching(/^KEY +PHASE +DUE +ATTEMPTS +ERROR$/),
     expect.stringMatching(/^games\/7 +late +\S+Z +0$/),
@@ -49,7 +61,7 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
     const ran = await cli(["doctor", "--http-addr", new URL(shop.url).host]);
     return / alarms +\d/.test(ran.stdout) ? ran : null;
   });
-  expect(doctor.stdout).toMatch(/^FAIL +alarms +1 late under games\/: /m);
+  expect(doctor.stdout).toMatch(/^FAIL +alarms +1 late under games\/, .* no handler/m);
   expect(doctor.stdout).toMatch(/^FAIL +alarms +1 failed under orders\/: .*alarms retry orders\//m);
 
   shop.repair();

@@ -45,8 +45,22 @@ export function alarmCells(alarm: AlarmStatus): Record<keyof typeof ALARM_COLUMN
   };
 }
 
-export function alarmCountsJson({ prefix, pending, late, failed }: PrefixAlarms) {
-  return { prefix, pending, late, failed };
+export function alarmCountsJson({ prefix, pending, late, failed, lateCauses }: PrefixAlarms) {
+  const causes = lateCauses.map(({ text, count, key, error }) => ({
+    text,
+    count,
+    key,
+    error: error || null,
+  }));
+  return { prefix, pending, late, failed, ...(causes.length > 0 && { lateCauses: causes }) };
+}
+
+/** A sentence with the fix for each cause of the prefix's late alarms. */
+export function lateCauseLines({ prefix, lateCauses }: PrefixAlarms): string[] {
+  return lateCauses.map(({ text, count, key, error }) => {
+    const line = `${count} late under ${prefix}, such as ${JSON.stringify(key)}, since ${text}`;
+    return error === "" ? line : `${line} (${error})`;
+  });
 }
 
 export function alarmCountsTable(counts: readonly PrefixAlarms[]): string {

@@ -10,7 +10,7 @@ import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { errorLine } from "../exit.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
-import { printJson, printPages } from "../output.ts";
+import { printJson, printPages, table } from "../output.ts";
 import {
   ALARM_COLUMNS,
   alarmCells,
@@ -18,6 +18,7 @@ import {
   alarmCountsTable,
   alarmJson,
   alarmPhaseName,
+  lateCauseLines,
 } from "./alarm-output.ts";
 import { checkAlarmPrefix } from "./check-alarm-prefix.ts";
 
@@ -59,6 +60,8 @@ export default command({
       } else {
         if (prefixes.length === 0) stderr.write("there are no state prefixes, so no alarm rings\n");
         if (counts?.prefixes.length) stdout.write(`${alarmCountsTable(counts.prefixes)}\n`);
+        const causes = counts?.prefixes.flatMap(lateCauseLines) ?? [];
+        if (causes.length > 0) stdout.write(`${table(causes.map((line) => [line]))}\n`);
         if (counts?.partial)
           stderr.write("the counts are estimates: the leader does not have all alarms in memory\n");
         const none = `no alarm is ${phases.map(alarmPhaseName).join(" or ")}`;

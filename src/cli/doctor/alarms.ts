@@ -5,6 +5,7 @@ import type {
   PrefixAlarms,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
+import { lateCauseLines } from "../alarms/alarm-output.ts";
 import type { HedgerowClient } from "../client.ts";
 
 /** Short, since the checks of store and leader already explain why a node does not respond. */
@@ -60,11 +61,21 @@ function checkCounts({ prefixes, partial }: AlarmCountsResponse): Finding[] {
   return [passed("alarms", `${pending} pending, none late or failed`)];
 }
 
-function problemsOf({ prefix, late, failed: failures }: PrefixAlarms): Finding[] {
-  const lateFix = `check that the keys' owners have a handler for alarms; "hedgerow alarms --late" lists the keys`;
+function problemsOf(counts: PrefixAlarms): Finding[] {
+  const { prefix, failed: failures } = counts;
   const failedFix = `read the errors with "hedgerow alarms --failed", then run "hedgerow alarms retry ${prefix}"`;
   return [
-    ...(late > 0 ? [failed("alarms", `${late} late under ${prefix}`, lateFix)] : []),
+    ...lateFindings(counts),
     ...(failures > 0 ? [failed("alarms", `${failures} failed under ${prefix}`, failedFix)] : []),
   ];
+}
+
+/** An older leader names no causes, and neither does one that has not notified the owners yet. */
+function lateFindings(counts: PrefixAlarms): Finding[] {
+  const { prefix, late } = counts;
+  const causes = lateCauseLines(counts);
+  if (late === 0 || causes.length > 0)
+    return causes.map((says) => ({ check: "alarms", ok: false, says }));
+  const fix = `the leader's log has the cause, and "hedgerow alarms --late" lists the keys`;
+  return [failed("alarms", `${late} late under ${prefix}`, fix)];
 }

@@ -5,7 +5,8 @@ import type { Owners } from "../../owners/owners.ts";
 import type { Participant } from "../../owners/participants.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
 import { sleep } from "../../runtime/operation.ts";
-import type { AlarmWarner, LateCause } from "./alarm-warner.ts";
+import type { AlarmWarner } from "./alarm-warner.ts";
+import type { LateCause, LateReason } from "./late-causes.ts";
 import { isLateAlarm, type TrackedAlarm } from "./tracked-alarm.ts";
 
 /** Maximum open notices of one prefix for one owner. They fill its commits, and a message waits behind no more. */
@@ -27,11 +28,8 @@ const STUCK_PAUSES = 4;
 const NO_OWNER = "";
 
 /** An owner's response to a notice, or the reason why there is none. */
-interface Response {
-  /** The cause to name if the alarm is late. */
-  readonly cause: LateCause;
+interface Response extends LateReason {
   readonly dueInMs?: number;
-  readonly error?: string;
 }
 
 const CAUSE_OF: Readonly<Partial<Record<NoticeOutcome, LateCause>>> = {
@@ -131,7 +129,7 @@ export class AlarmNotifier {
     const responses = await this.#call(batch);
     if (signal.aborted) return;
     const refused = batch.filter((alarm, i) => !this.#accept(alarm, responses[i] as Response));
-    this.#warnIfLate(queue.address, batch, responses);
+    this.#warnIfLate(queue.address, batch);
     queue.open -= batch.length - refused.length;
     this.#sendAll();
     if (refused.length === 0) return;
@@ -167,8 +165,10 @@ export class AlarmNotifier {
   }
 
   /** Pauses the alarm if its owner has accepted the notice. Returns whether the owner has. */
-  #accept(alarm: TrackedAlarm, { cause, dueInMs = 0 }: Response): boolean {
+  #accept(alarm: TrackedAlarm, { cause, dueInMs = 0, error }: Response): boolean {
     alarm.isInProgress = cause === "waiting";
+    const isJustSlow = cause === "waiting" && alarm.pauses < STUCK_PAUSES;
+    alarm.reason = { cause: isJustSlow ? "backlog" : cause, error };
     if (!ACCEPTED.includes(cause)) return false;
     // The owner's clock may be corrected meanwhile, so a long wait for it is split into growing parts.
     const longestMs = cause === "not-due" ? Math.max(1, dueInMs || 0) : PAUSE_MS.longest;
@@ -178,16 +178,15 @@ export class AlarmNotifier {
   }
 
   /** Names the cause of the first late alarm. */
-  #warnIfLate(owner: string, batch: readonly TrackedAlarm[], responses: readonly Response[]): void {
+  #warnIfLate(owner: string, batch: readonly TrackedAlarm[]): void {
     const { prefix, runtime, warner } = this.options;
     const wallMs = runtime.clock.wallMicros() / 1e3;
-    const index = batch.findIndex((alarm) => isLateAlarm(alarm, wallMs));
-    if (index < 0) return;
-    const { key, at, pauses } = batch[index] as TrackedAlarm;
-    const { cause, error } = responses[index] as Response;
-    const isJustSlow = cause === "waiting" && pauses < STUCK_PAUSES;
+    const late = batch.find((alarm) => isLateAlarm(alarm, wallMs));
+    if (late?.reason === undefined) return;
+    const { key, at } = late;
+    const { cause, error } = late.reason;
     const lateSeconds = Math.round((wallMs - at) / 1e3);
     const fields = { prefix, key, lateSeconds, owner: owner || undefined, error };
-    warner.warnOfLateAlarms(isJustSlow ? "backlog" : cause, fields);
+    warner.warnOfLateAlarms(cause, fields);
   }
 }

@@ -4,6 +4,7 @@ import { AlarmNotifier, type AlarmNotifierOptions } from "./alarm-notifier.ts";
 import { AlarmPool } from "./alarm-pool.ts";
 import type { AlarmRow } from "./alarm-rows.ts";
 import { AlarmSchedule } from "./alarm-schedule.ts";
+import { countLateCauses, type LateCauseCount } from "./late-causes.ts";
 import { isLateAlarm, isRunningAlarm, NEVER, type TrackedAlarm } from "./tracked-alarm.ts";
 
 /** Minimum milliseconds between two scans. The pause is also as long as the last scan, so scans take half of the time at most. */
@@ -21,6 +22,8 @@ export interface PrefixAlarmCounts {
   readonly pending: number;
   readonly late: number;
   readonly failed: number;
+  /** Absent if no alarm is late. */
+  readonly lateCauses?: LateCauseCount[];
 }
 
 /**
@@ -60,9 +63,15 @@ export class PrefixRinger {
   count(): PrefixAlarmCounts {
     const { prefix, runtime } = this.options;
     const wallMs = runtime.clock.wallMicros() / 1e3;
-    let late = 0;
-    for (const alarm of this.#pending.values()) if (isLateAlarm(alarm, wallMs)) late++;
-    return { prefix, pending: this.#pending.count, late, failed: this.#failed.count };
+    const late: TrackedAlarm[] = [];
+    for (const alarm of this.#pending.values()) if (isLateAlarm(alarm, wallMs)) late.push(alarm);
+    const counts = {
+      prefix,
+      pending: this.#pending.count,
+      late: late.length,
+      failed: this.#failed.count,
+    };
+    return late.length === 0 ? counts : { ...counts, lateCauses: countLateCauses(late) };
   }
 
   /** Whether the handler of the key's alarm runs. */

@@ -1,5 +1,6 @@
 import type { HeapEntry } from "../../concurrency/moment-heap.ts";
 import { LATE_ALARM_MS } from "../stored-alarm.ts";
+import type { LateReason } from "./late-causes.ts";
 
 /** The time of a failed alarm. It is finite, so times can be subtracted. */
 export const NEVER = Number.MAX_VALUE;
@@ -23,6 +24,8 @@ export interface TrackedAlarm extends HeapEntry {
   pauses: number;
   /** Whether the owner's last response said that it works on the alarm. */
   isInProgress: boolean;
+  /** Absent before the first notice. */
+  reason?: LateReason;
 }
 
 /** Whether the alarm's handler runs. The stored time is then that of the attempt after a crash, and may be long past. */

@@ -133,7 +133,13 @@ function showAlarms(): void {
   show("alarm-prefixes", ...prefixes.map(prefixSection));
 }
 
-function concernsOf({ prefix, late = 0, failed = 0 }: PrefixAlarmsJson): Concern[] {
+function concernsOf({
+  prefix,
+  late = 0,
+  failed = 0,
+  lateCauses = [],
+}: PrefixAlarmsJson): Concern[] {
+  const cause = lateCauses[0] === undefined ? "" : `, since ${lateCauses[0].text}`;
   const concern = (phase: "late" | "failed", count: number, text: string): Concern[] => {
     const state = phaseLabel(phase, counted(count, `${phase} alarm`));
     return count === 0
@@ -142,7 +148,7 @@ function concernsOf({ prefix, late = 0, failed = 0 }: PrefixAlarmsJson): Concern
   };
   return [
     ...concern("failed", failed, "A failed alarm rings no more until you retry it."),
-    ...concern("late", late, "Due for over 10 s. Check that the keys' owners handle alarms."),
+    ...concern("late", late, `Due for over 10 s${cause}.`),
   ];
 }
 

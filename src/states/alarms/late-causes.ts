@@ -1,0 +1,51 @@
+/** The causes of late alarms, each with its fix. */
+export const LATE_CAUSES = {
+  "no-shards":
+    "the leader runs without shards, and knows no owner: give all nodes the same --shards",
+  "no-owner": "no node owns their keys: start a service with keyStates, or see `hedgerow doctor`",
+  "no-handler":
+    "their owner has no handler for them: start its service with onAlarm for the prefix",
+  "older-owner": "their owner has a release before 0.6.0: update that node",
+  unreachable: "their owner does not respond: check that node and the network",
+  error: "their owner cannot read or store them: see the error",
+  busy: "their owner runs its maximum of alarm handlers: make them faster, or add nodes",
+  waiting:
+    "their owner waits for the key's turn, its service or the database: look for a slow handler",
+  stuck: "a handler of their key has not ended: end it at its signal, or restart its process",
+  deferred:
+    "they run one at a time after two attempts without a result: look for a handler that crashes its process",
+  "not-due": "they are not due by their owner's clock: set the clocks of the nodes",
+  backlog: "they were due during an outage, or too many at once: add nodes if this lasts",
+} as const;
+
+export type LateCause = keyof typeof LATE_CAUSES;
+
+/** What an owner's last response to a notice says about an alarm. */
+export interface LateReason {
+  /** The cause to name if the alarm is late. */
+  readonly cause: LateCause;
+  readonly error?: string | undefined;
+}
+
+/** As `LateAlarmCause` of the protocol. */
+export interface LateCauseCount {
+  readonly text: string;
+  count: number;
+  readonly key: string;
+  readonly error: string;
+}
+
+/** Groups late alarms by their causes, the most frequent first. Leaves out those that have had no notice yet. */
+export function countLateCauses(
+  alarms: readonly { readonly key: string; readonly reason?: LateReason }[],
+): LateCauseCount[] {
+  const counts = new Map<LateCause, LateCauseCount>();
+  for (const { key, reason } of alarms) {
+    if (reason === undefined) continue;
+    const { cause, error = "" } = reason;
+    const counted = counts.get(cause) ?? { text: LATE_CAUSES[cause], count: 0, key, error };
+    counts.set(cause, counted);
+    counted.count++;
+  }
+  return [...counts.values()].sort((a, b) => b.count - a.count);
+}

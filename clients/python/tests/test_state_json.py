@@ -369,7 +369,7 @@ def test_only_a_replaced_item_of_a_list_loses_its_unknown_fields(
 ) -> None:
     tree = tree_after(Auction, {"bids": BIDS}, lambda auction: change(auction.bids))
     assert [bid.get("later") for bid in tree["bids"]] == kept
-    assert ("the state of 'k/7' loses the field 'bids.0.later'" in caplog.text) == is_logged == bool(caplog.text)
+    assert ("the state of 'k/7' loses the field 'bids.0.later'" in caplog.text) == is_logged == ("loses" in caplog.text)
 
 
 @pytest.mark.parametrize(
@@ -420,7 +420,7 @@ def test_a_lost_field_has_one_warning(caplog: pytest.LogCaptureFixture) -> None:
     key = OfflineKey(hedgerow.KeyState(Auction, on_message=on_message), state=json.dumps({"bids": BIDS}))
     for index in "012":
         key.send(index)
-    assert len(caplog.records) == 1
+    assert caplog.text.count("loses the field") == 1
 
 
 class Wallet(pydantic.BaseModel):
@@ -435,7 +435,7 @@ class Wallet(pydantic.BaseModel):
 
 def test_an_unknown_field_that_would_undo_the_step_is_dropped(caplog: pytest.LogCaptureFixture) -> None:
     assert tree_after(Wallet, {"credit": 10}, setting("visits", 1)) == {"visits": 1, "balance": 10, "credit": 10}
-    assert caplog.text == ""
+    assert "loses" not in caplog.text
     assert tree_after(Wallet, {"credit": 10}, setting("balance", 3)) == {"visits": 0, "balance": 3}
     assert "loses the field 'credit'" in caplog.text
 

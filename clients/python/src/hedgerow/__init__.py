@@ -64,6 +64,8 @@ from ._types import (
 )
 
 if TYPE_CHECKING:
+    from ._actors.decorators import Method, actor, method
+    from ._actors.handles import ActorHandle, AsyncActorHandle
     from ._async_cluster import AsyncCluster, connect_async
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
@@ -79,6 +81,8 @@ if TYPE_CHECKING:
 else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
+        "ActorHandle": "._actors.handles",
+        "AsyncActorHandle": "._actors.handles",
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
         "AsyncSubscription": "._watches.async_subscription",
@@ -91,16 +95,19 @@ else:
         "KeyState": "._states.key_state",
         "LeaderMessage": "._attach.types",
         "Message": "._attach.types",
+        "Method": "._actors.decorators",
         "Mirror": "._watches.mirror",
         "Owned": "._attach.types",
         "OwnedChange": "._attach.types",
         "Step": "._states.step",
         "Term": "._attach.types",
         "Watch": "._cluster",
+        "actor": "._actors.decorators",
         "attach": "._attach.cluster",
         "attach_async": "._attach.async_cluster",
         "connect": "._cluster",
         "connect_async": "._async_cluster",
+        "method": "._actors.decorators",
         "to_thread": "._runtime.callbacks",
     }
 
@@ -116,7 +123,9 @@ else:
 __version__ = "0.7.0"
 
 __all__ = [
+    "ActorHandle",
     "AlreadyHeldError",
+    "AsyncActorHandle",
     "AsyncAttachedCluster",
     "AsyncCluster",
     "AsyncSubscription",
@@ -146,6 +155,7 @@ __all__ = [
     "LeaderMessage",
     "Member",
     "Message",
+    "Method",
     "Mirror",
     "MirrorChange",
     "MovedError",
@@ -188,10 +198,12 @@ __all__ = [
     "Written",
     "WrongClusterError",
     "WrongNodeError",
+    "actor",
     "attach",
     "attach_async",
     "connect",
     "connect_async",
+    "method",
     "to_thread",
     "verify_callback",
 ]

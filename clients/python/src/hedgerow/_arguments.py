@@ -3,7 +3,7 @@
 import inspect
 import math
 from collections.abc import Iterable
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 Seconds = float | timedelta
 
@@ -31,6 +31,13 @@ def check_count(minimum: int, **arguments: int) -> None:
     for name, value in arguments.items():
         if not minimum <= value < 2**32:
             raise ValueError(f"{name} is {value}: pass {minimum} to {2**32 - 1}")
+
+
+def check_aware(**arguments: datetime) -> None:
+    check_type(datetime, **arguments)
+    for name, value in arguments.items():
+        if value.utcoffset() is None:
+            raise ValueError(f"{name} is a naive datetime: pass one with a tzinfo, such as datetime.UTC")
 
 
 def check_callable(**arguments: object) -> None:

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from typing import Self
 from zoneinfo import ZoneInfo
 
+from ._actors.handles import Actor, AsyncActorHandle
 from ._arguments import (
     Seconds,
     bytes_of,
@@ -514,6 +515,14 @@ class AsyncCluster:
         check_type(str, key=key)
         request = pb.SendToOwnerRequest(key=key, data=bytes_of(data))
         return (await self._calls.call(Service.send_to_owner, request, "at_most_once", timeout)).data
+
+    def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> AsyncActorHandle[Actor]:
+        """Returns the handle of one actor, as `Cluster.actor` does. It sends nothing.
+
+        Example:
+            price = await cluster.actor(Auction, "7").call(Auction.bid, "ann", 10)
+        """
+        return AsyncActorHandle(self, actor_type, id, timeout)
 
     async def broadcast(
         self,

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, Generic, Self, TypeVar, cast
 from zoneinfo import ZoneInfo
 
+from ._actors.handles import Actor, ActorHandle
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
 from ._claims.claims import DEFAULT_LEASE
@@ -588,6 +589,18 @@ class Cluster:
             reply = cluster.send_to_owner("customers/7", "hello")
         """
         return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout))
+
+    def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
+        """Returns the handle of one actor, whose key is the class's prefix and `id`. It sends nothing.
+
+        Example:
+            price = cluster.actor(Auction, "7").call(Auction.bid, "ann", 10)
+
+        Args:
+            actor_type: A class with `@hedgerow.actor`. Some attached process must have its prefix.
+            timeout: Timeout of each call and read of the handle. Default: the client's.
+        """
+        return ActorHandle(self, partial(Watch, self._loop), actor_type, id, timeout)
 
     def broadcast(
         self,

@@ -17,6 +17,10 @@ def time_of(timestamp: Timestamp | None) -> datetime:
     return _EPOCH + timedelta(0, timestamp.seconds, timestamp.nanos // 1000) if timestamp else _EPOCH
 
 
+def time_of_ms(milliseconds: float) -> datetime:
+    return _EPOCH + timedelta(milliseconds=milliseconds)
+
+
 def _optional_time_of(timestamp: Timestamp | None) -> datetime | None:
     return None if timestamp is None else time_of(timestamp)
 

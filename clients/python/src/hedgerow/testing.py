@@ -1,4 +1,4 @@
-"""Real nodes for tests, and a key that needs none. With pytest, use the fixture `hedgerow_node`."""
+"""Real nodes for tests, and keys and actors that need none. With pytest, use the fixture `hedgerow_node`."""
 
 import importlib.metadata
 import json
@@ -14,13 +14,14 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
 
+from ._actors.offline_actor import OfflineActor
 from ._arguments import check_type, texts_of
 from ._cluster import Cluster, connect
 from ._errors import HedgerowError
 from ._states.offline_key import OfflineKey
 from ._types import RunInfo
 
-__all__ = ["Node", "OfflineKey", "start_node"]
+__all__ = ["Node", "OfflineActor", "OfflineKey", "start_node"]
 
 _ATTACH_FLAGS = ("--attach", "--shards", "251")
 _SILENCE_TIMEOUT = 180

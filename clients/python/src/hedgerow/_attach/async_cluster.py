@@ -2,7 +2,7 @@
 
 import asyncio
 import builtins
-from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
 from typing import Any, Self
 
 from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
@@ -37,6 +37,7 @@ def attach_async(
     on_send: Callable[[bytes, LeaderMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_key: Callable[[bytes, KeyMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    actors: Iterable[type] | None = None,
     key_states: Mapping[str, KeyState[Any, asyncio.Event]] | None = None,
     on_gap: Callable[[], object] | None = None,
     attach_timeout: Seconds | None = None,
@@ -64,7 +65,7 @@ def attach_async(
     for name, handler in handlers.items():
         if not is_async(handler):
             raise TypeError(f"{name} is a plain function, which blocks the loop: use async def, or hedgerow.attach()")
-    steps = step_handlers_of(key_states, is_async=True)
+    steps = step_handlers_of(key_states, actors, is_async=True)
     check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
     wait = attach_wait_of(attach_timeout, background)
@@ -185,7 +186,7 @@ class AsyncAttachedCluster(AsyncCluster):
     def owned(self, key: str) -> Owned[asyncio.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `key_states`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys.
 
         Example:
             if owned := node.owned("document-1"):

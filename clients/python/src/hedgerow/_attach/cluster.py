@@ -5,7 +5,7 @@ import builtins
 import inspect
 import sys
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -43,6 +43,7 @@ def attach(
     on_send: Callable[[bytes, LeaderMessage[threading.Event]], HandlerReply] | None = None,
     on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
     on_key: Callable[[bytes, KeyMessage[threading.Event]], HandlerReply] | None = None,
+    actors: Iterable[type] | None = None,
     key_states: Mapping[str, KeyState[Any, threading.Event]] | None = None,
     on_gap: Callable[[], object] | None = None,
     attach_timeout: Seconds | None = None,
@@ -72,6 +73,7 @@ def attach(
         on_send: Handles the messages to the leader. Its context is also the leader's fence.
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
+        actors: The classes with `@hedgerow.actor` whose methods this process runs. The rules of `key_states` apply.
         key_states: The handlers of keys with a stored state and an alarm, by prefix. Such keys never reach `on_key`.
             Raises `not_found` unless the cluster has each prefix, as by the nodes' `--state-prefix`, and
             `not_supported` at a node before 0.6.0.
@@ -85,7 +87,7 @@ def attach(
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
-    steps = step_handlers_of(key_states, is_async=False)
+    steps = step_handlers_of(key_states, actors, is_async=False)
     check_count(1, max_handler_threads=max_handler_threads)
     check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
@@ -177,7 +179,7 @@ class AttachedCluster(Cluster):
     def owned(self, key: str) -> Owned[threading.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `key_states`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys.
 
         Example:
             if owned := node.owned("document-1"):

@@ -1,14 +1,15 @@
-"""Makes the option `key_states` into handlers of deliveries."""
+"""Makes the options `key_states` and `actors` into handlers of deliveries."""
 
 import inspect
 import itertools
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
+from .._actors.declaration import declaration_of
 from .._arguments import check_text
-from .._from_wire import time_of
+from .._from_wire import time_of, time_of_ms
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._states.key_state import KeyState
 from .._states.step_runner import StepRequest, StepRunner
@@ -23,21 +24,44 @@ class StepHandler(Handler):
     declaration: pb.StateHandler
 
 
-def step_handlers_of(key_states: Mapping[str, KeyState[Any, Any]] | None, *, is_async: bool) -> dict[str, StepHandler]:
+class _Declared(NamedTuple):
+    option: str
+    name: str
+    """For errors."""
+    prefix: str
+    key_state: KeyState[Any, Any]
+
+
+def step_handlers_of(
+    key_states: Mapping[str, KeyState[Any, Any]] | None, actors: Iterable[type] | None, *, is_async: bool
+) -> dict[str, StepHandler]:
     """Returns the handlers by their prefixes. Raises TypeError and ValueError."""
-    if key_states is None:
-        return {}
-    if not isinstance(key_states, Mapping):
+    declared = [*_declared_key_states(key_states), *_declared_actors(actors)]
+    for each in declared:
+        _check_key_state(each.name, each.key_state, is_async)
+    for first, second in itertools.pairwise(sorted(declared, key=lambda each: each.prefix)):
+        if second.prefix.startswith(first.prefix):
+            options = " and ".join(sorted({first.option, second.option}))
+            problem = f"the prefixes {first.prefix!r} and {second.prefix!r} of {options} overlap"
+            raise ValueError(f"{problem}: let neither begin with the other")
+    return {each.prefix: _step_handler_of(each, is_async) for each in declared}
+
+
+def _declared_key_states(key_states: Mapping[str, KeyState[Any, Any]] | None) -> Iterator[_Declared]:
+    if key_states is not None and not isinstance(key_states, Mapping):
         fix = 'pass a dict such as {"games/": hedgerow.KeyState(...)}'
         raise TypeError(f"key_states is {type(key_states).__name__}: {fix}")
-    for prefix, key_state in key_states.items():
+    for prefix, key_state in (key_states or {}).items():
         check_text(**{"a prefix of key_states": prefix})
-        _check_key_state(f"key_states[{prefix!r}]", key_state, is_async)
-    for first, second in itertools.pairwise(sorted(key_states)):
-        if second.startswith(first):
-            problem = f"the prefixes {first!r} and {second!r} of key_states overlap"
-            raise ValueError(f"{problem}: let neither begin with the other")
-    return {prefix: _step_handler_of(prefix, key_state, is_async) for prefix, key_state in key_states.items()}
+        yield _Declared("key_states", f"key_states[{prefix!r}]", prefix, key_state)
+
+
+def _declared_actors(actors: Iterable[type] | None) -> Iterator[_Declared]:
+    if actors is not None and (isinstance(actors, str | Mapping) or not isinstance(actors, Iterable)):
+        raise TypeError(f"actors is {type(actors).__name__}: pass a list of classes, such as [Auction]")
+    for kind in actors or ():
+        actor = declaration_of(kind)
+        yield _Declared("actors", f"the actor {kind.__name__}", actor.prefix, actor.key_state)
 
 
 def ignored_option_of(node: pb.AttachResponse, handlers: Iterable[StepHandler]) -> str | None:
@@ -47,6 +71,8 @@ def ignored_option_of(node: pb.AttachResponse, handlers: Iterable[StepHandler]) 
             return "has a release before 0.6.0, which runs no key_states"
         if handler.declaration.max_concurrent_alarms and not node.checks_state_versions:
             return "has a release before 0.7.0, which ignores max_concurrent_alarms"
+        if handler.declaration.version > 1 and not node.checks_state_versions:
+            return "has a release before 0.7.0, which checks no versions of states"
     return None
 
 
@@ -59,7 +85,8 @@ def _check_key_state(what: str, key_state: object, is_async: bool) -> None:
         raise TypeError(f"{what} has async functions: pass plain ones, or use hedgerow.attach_async()")
 
 
-def _step_handler_of(prefix: str, key_state: KeyState[Any, Any], is_async: bool) -> StepHandler:
+def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
+    option, _, prefix, key_state = declared
     runner = StepRunner(key_state)
     run: Callable[[StepRequest], object] = runner.run_async if is_async else runner.run
     declaration = pb.StateHandler(
@@ -67,8 +94,9 @@ def _step_handler_of(prefix: str, key_state: KeyState[Any, Any], is_async: bool)
         handles_alarm=key_state._on_alarm is not None,
         alarm_timeout_ms=math.ceil((key_state._alarm_timeout or 0) * 1000),
         max_concurrent_alarms=key_state._max_concurrent_alarms or 0,
+        version=key_state._json.versions.version,
     )
-    return StepHandler("key_states", lambda delivery, message: run(_request_of(delivery, message)), declaration)
+    return StepHandler(option, lambda delivery, message: run(_request_of(delivery, message)), declaration)
 
 
 def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:
@@ -77,12 +105,13 @@ def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:
     state = step.state if step.has_field("state") else None
     data = None if step.is_alarm else delivery.data
     alarm_time = None if step.alarm_time is None else time_of(step.alarm_time)
-    return StepRequest(message.key, state, data, message.attempt, alarm_time, message.lost, lambda: message._node)
+    time = time_of_ms(step.time_ms) if step.has_field("time_ms") else None
+    return StepRequest(message.key, state, data, message.attempt, alarm_time, message.lost, lambda: message._node, time)
 
 
 def _fail_step(delivery: pb.Delivery, _: object) -> None:
     prefix = delivery.step and delivery.step.prefix
-    raise LookupError(f"this process has no handlers for the state prefix {prefix!r}: add them to key_states")
+    raise LookupError(f"this process has no handlers for the state prefix {prefix!r}: add them to actors or key_states")
 
 
 MISSING_STEP_HANDLER = Handler("key_states", _fail_step)

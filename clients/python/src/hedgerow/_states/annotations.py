@@ -21,6 +21,7 @@ from .converters import (
     ChoiceConverter,
     CollectionConverter,
     Converter,
+    DatetimeConverter,
     DictConverter,
     ListConverter,
     MisfitError,
@@ -28,8 +29,9 @@ from .converters import (
     ScalarConverter,
     TupleConverter,
     UnionConverter,
+    is_model,
 )
-from .record_converters import DataclassConverter, ModelConverter, is_model
+from .record_converters import DataclassConverter, ModelConverter
 
 _TYPES_FIX = "use dataclasses, list, dict, set, tuple, enums, str, int, float, bool, bytes, datetime or None"
 _ANY = AnyConverter()
@@ -38,7 +40,7 @@ _SIMPLE_CONVERTERS: dict[object, Converter] = {
     None: ScalarConverter(type(None)),
     Any: _ANY,
     object: _ANY,
-    datetime: ParsedConverter(datetime, [str], datetime.fromisoformat, datetime.isoformat),
+    datetime: DatetimeConverter(),
     date: ParsedConverter(date, [str], date.fromisoformat, date.isoformat),
     Decimal: ParsedConverter(Decimal, [str], Decimal, str),
     UUID: ParsedConverter(UUID, [str], UUID, str),
@@ -46,6 +48,22 @@ _SIMPLE_CONVERTERS: dict[object, Converter] = {
         bytes, [str], lambda text: base64.b64decode(text, validate=True), lambda data: base64.b64encode(data).decode()
     ),
 }
+
+
+class UnknownNameError(MisfitError):
+    """An annotation has a name that is not defined, or not yet."""
+
+    def __init__(self, name: object, *path: object) -> None:
+        fix = "define or import it at the top of the module, outside `if TYPE_CHECKING`"
+        super().__init__(f"has the type {name}, which is unknown at run time: {fix}", *path)
+
+
+class UnknownTypeError(TypeError):
+    """A declaration has failed by an `UnknownNameError`. It may succeed once the rest of its module has run."""
+
+
+def declaration_error(message: str, cause: MisfitError) -> TypeError:
+    return UnknownTypeError(message) if isinstance(cause, UnknownNameError) else TypeError(message)
 
 
 def converter_of(annotation: object) -> Converter:
@@ -85,6 +103,7 @@ class _ConverterBuilder:
         if isinstance(kind, abc.Hashable) and kind in _SIMPLE_CONVERTERS:
             return _SIMPLE_CONVERTERS[kind]
         if is_model(kind):
+            _complete_model(kind)
             return ModelConverter(kind)
         if isinstance(kind, type) and issubclass(kind, Enum):
             return ParsedConverter(kind, _scalar_types_of([each.value for each in kind]), kind, attrgetter("value"))
@@ -127,8 +146,15 @@ def _annotations_of(kind: type) -> dict[str, Any]:
             return typing.get_type_hints(kind, localns={kind.__name__: kind})
     except NameError as error:
         names = [each.name for each in dataclasses.fields(kind) if error.name in re.findall(r"\w+", str(each.type))]
-        fix = "define or import it at the top of the module, outside `if TYPE_CHECKING`"
-        raise MisfitError(f"has the type {error.name}, which is unknown at run time: {fix}", *names[:1]) from None
+        raise UnknownNameError(error.name, *names[:1]) from None
+
+
+def _complete_model(kind: Any) -> None:
+    """Resolves the forward references of a pydantic model. It does nothing for a complete model."""
+    try:
+        kind.model_rebuild(_parent_namespace_depth=0)
+    except NameError as error:
+        raise UnknownNameError(error.name) from None
 
 
 def _scalar_types_of(values: abc.Iterable[object]) -> set[type]:

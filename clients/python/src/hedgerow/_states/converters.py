@@ -5,6 +5,7 @@ Both directions check each value, and copy each list and dict. So a handler cann
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence
+from datetime import datetime, timezone
 from itertools import chain
 from types import NoneType
 from typing import Any, Self
@@ -31,6 +32,11 @@ class MisfitError(Exception):
         return self
 
 
+def is_model(kind: object) -> bool:
+    """Recognizes a class of pydantic 2 without importing that package."""
+    return isinstance(kind, type) and hasattr(kind, "model_validate_json") and hasattr(kind, "model_dump_json")
+
+
 class Decoding:
     """What the decoding of one state has found."""
 
@@ -38,6 +44,17 @@ class Decoding:
     """Whether encoding the state would give the same tree, with the same order. That saves one encoding."""
     may_have_defaults = False
     """Whether a field may have got its default. A default may be one object for all keys, such as a module's list."""
+
+
+class Encoding:
+    """What the encoding of one state has found."""
+
+    may_differ = False
+    """Whether decoding the tree may give another value than the encoded one, as a time without its zone."""
+
+    def __init__(self) -> None:
+        self.copies: dict[int, object] = {}
+        """The objects that the encoding has decoded again as a check, by the `id` of their originals."""
 
 
 class Converter(ABC):
@@ -53,7 +70,7 @@ class Converter(ABC):
         """Raises `MisfitError`."""
 
     @abstractmethod
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         """Raises `MisfitError`. It leaves the check for NaN to `json.dumps`."""
 
     def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:
@@ -78,12 +95,18 @@ class ScalarConverter(Converter):
         self._kind = kind
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
-        value = self.encode(tree)
+        value = self._convert(tree)
         if value is not tree:
             decoding.is_exact = False
         return value
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
+        tree = self._convert(value)
+        if type(tree) not in SCALARS:  # a subclass, such as a StrEnum
+            encoding.may_differ = True
+        return tree
+
+    def _convert(self, value: Any) -> Any:
         kind = self._kind
         if isinstance(value, kind) and (kind is bool or not isinstance(value, bool)):
             return value
@@ -107,7 +130,7 @@ class ChoiceConverter(Converter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         return self._look_up(self._values, tree)
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         return self._look_up(self._trees, value)
 
     def _look_up(self, choices: dict[tuple[type, object], object], given: object) -> object:
@@ -140,11 +163,28 @@ class ParsedConverter(Converter):
             decoding.is_exact = False
         return value
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
+        if type(value) is self._kind:
+            return self._dump(value)
         # A subclass passes unless it has more data, as a datetime in the place of a date.
-        if type(value) is self._kind or (isinstance(value, self._kind) and self._parse(self._dump(value)) == value):
+        if isinstance(value, self._kind) and self._parse(self._dump(value)) == value:
+            encoding.may_differ = True
             return self._dump(value)
         raise self.misfit_error(value)
+
+
+class DatetimeConverter(ParsedConverter):
+    """The text has the time's offset, but neither its zone nor its fold."""
+
+    def __init__(self) -> None:
+        super().__init__(datetime, [str], datetime.fromisoformat, datetime.isoformat)
+
+    def encode(self, value: Any, encoding: Encoding) -> Any:
+        if not isinstance(value, datetime):
+            raise self.misfit_error(value)
+        if value.fold or not isinstance(value.tzinfo, timezone | None) or type(value) is not self._kind:
+            encoding.may_differ = True
+        return self._dump(value)
 
 
 class ListConverter(Converter):
@@ -170,7 +210,7 @@ class ListConverter(Converter):
                 raise
         return items
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if type(value) is not list:
             raise self.misfit_error(value)
         if len(value) >= _MIN_FLAT_ITEMS and (flat := self._item.encode_flat(value)):
@@ -180,7 +220,7 @@ class ListConverter(Converter):
             try:
                 for index, item in enumerate(items):
                     if type(item) not in plain:
-                        items[index] = encode(item)
+                        items[index] = encode(item, encoding)
             except MisfitError as misfit:
                 misfit.inside(index)
                 raise
@@ -199,14 +239,14 @@ class CollectionConverter(Converter):
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         value = self._kind(self._list.decode(tree, decoding))
-        if self._kind is not tuple and self.encode(value) != tree:
+        if self._kind is not tuple and self.encode(value, Encoding()) != tree:
             decoding.is_exact = False
         return value
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if type(value) is not self._kind:
             raise self.misfit_error(value)
-        items = self._list.encode(list(value))
+        items = self._list.encode(list(value), encoding)
         return items if self._kind is tuple else sorted(items, key=lambda item: (type(item).__name__, item))
 
 
@@ -222,8 +262,8 @@ class TupleConverter(Converter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         return tuple(self._convert(tree, list, lambda converter, item: converter.decode(item, decoding)))
 
-    def encode(self, value: Any) -> Any:
-        return self._convert(value, tuple, lambda converter, item: converter.encode(item))
+    def encode(self, value: Any, encoding: Encoding) -> Any:
+        return self._convert(value, tuple, lambda converter, item: converter.encode(item, encoding))
 
     def _convert(self, given: Any, kind: type[Any], convert: Callable[[Converter, object], object]) -> list[object]:
         if type(given) is not kind:
@@ -257,24 +297,24 @@ class DictConverter(Converter):
         if str in self._key.plain:
             return items
         decoded = {self._decode_key(name, decoding): item for name, item in items.items()}
-        if [self._encode_key(key) for key in decoded] != list(items):  # the next commit would have both spellings
+        if [self._encode_key(key, Encoding()) for key in decoded] != list(items):  # a commit would have both spellings
             raise MisfitError(f"has a key that is not written as Python writes a {self._key.name}")
         return decoded
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if type(value) is not dict:
             raise self.misfit_error(value)
         if str in self._key.plain and _TEXT.issuperset(map(type, value)):
             items = value.copy()
         else:
-            items = {self._encode_key(key): item for key, item in value.items()}
+            items = {self._encode_key(key, encoding): item for key, item in value.items()}
         if len(items) >= _MIN_FLAT_ITEMS and (flat := self._item.encode_flat(items.values())):
             return dict(zip(items, flat, strict=True))
         plain, encode = self._item.plain, self._item.encode
         try:
             for name, item in items.items():
                 if type(item) not in plain:
-                    items[name] = encode(item)
+                    items[name] = encode(item, encoding)
         except MisfitError as misfit:
             misfit.inside(name)
             raise
@@ -299,9 +339,9 @@ class DictConverter(Converter):
         except (MisfitError, ValueError):
             raise MisfitError(f"has a key that is no {self._key.name}") from None
 
-    def _encode_key(self, key: object) -> str:
+    def _encode_key(self, key: object, encoding: Encoding) -> str:
         try:
-            tree = self._key.encode(key)
+            tree = self._key.encode(key, encoding)
         except MisfitError as misfit:
             raise MisfitError(f"has a key that {misfit.problem}") from None
         return tree if isinstance(tree, str) else str(int(tree))
@@ -323,9 +363,9 @@ class AnyConverter(Converter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         return tree if type(tree) in SCALARS else self._containers[type(tree)].decode(tree, decoding)
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if container := self._containers.get(type(value)):
-            return container.encode(value)
+            return container.encode(value, encoding)
         if type(value) in SCALARS:
             return value
         raise self.misfit_error(value)
@@ -358,12 +398,12 @@ class UnionConverter(Converter):
             return member.decode(tree, decoding)
         raise self.misfit_error(tree)
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if type(value) in self.plain:
             return value
         for member in self._members:
             try:
-                return member.encode(value)
+                return member.encode(value, encoding)
             except MisfitError as misfit:
                 if misfit.path:  # this is the value's member, and a part of the value does not fit
                     raise

@@ -13,6 +13,7 @@ from .._runtime.callbacks import is_async
 from .._types import Event
 from .state_json import StateJson
 from .step import Step
+from .versions import Migrate, StateVersions
 
 State = TypeVar("State")
 _Given = TypeVar("_Given")
@@ -45,6 +46,10 @@ class KeyState(Generic[State, Event]):
         on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
         max_concurrent_alarms: Maximum calls of `on_alarm` that run at once in this process, up to the default of 192.
+        version: Version of the state's type. Raise it when you rename or remove a field. A handler never gets a state
+            of a higher version: the sender gets `no_handler`. Above 1, all nodes need release 0.7.0 or later.
+        migrate: Gets the JSON object of an older state and that state's version, and returns the object of `version`.
+            It must be pure: it runs for each step and read, until a step changes the state.
     """
 
     @overload
@@ -56,6 +61,8 @@ class KeyState(Generic[State, Event]):
         on_alarm: Callable[[_Given, Step[threading.Event]], object] | None = None,
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
+        version: int = 1,
+        migrate: Migrate | None = None,
     ) -> None: ...
     @overload
     def __init__(
@@ -66,6 +73,8 @@ class KeyState(Generic[State, Event]):
         on_alarm: Callable[[_Given, Step[asyncio.Event]], Awaitable[object]] | None = None,
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
+        version: int = 1,
+        migrate: Migrate | None = None,
     ) -> None: ...
     def __init__(
         self,
@@ -75,6 +84,8 @@ class KeyState(Generic[State, Event]):
         on_alarm: Callable[[Any, Any], object] | None = None,
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
+        version: int = 1,
+        migrate: Migrate | None = None,
     ) -> None:
         check_callable(on_message=on_message)
         check_optional_callable(on_alarm=on_alarm)
@@ -85,12 +96,12 @@ class KeyState(Generic[State, Event]):
             raise ValueError("alarm_timeout has no effect without on_alarm: add that handler, or remove the timeout")
         _check_alarm_limit(max_concurrent_alarms, on_alarm)
         self._max_concurrent_alarms = max_concurrent_alarms
-        self._json = StateJson(state_type)
         self._on_message = on_message
         self._on_alarm = on_alarm
         self._alarm_timeout = (
             None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=_MAX_ALARM_TIMEOUT)
         )
+        self._json = StateJson(state_type, StateVersions(version, migrate))
 
 
 def _check_alarm_limit(limit: int | None, on_alarm: object) -> None:

@@ -10,26 +10,32 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, cast, overload
 
-from .._arguments import bytes_of, check_text
+from .._arguments import bytes_of, check_aware, check_text
 from .._errors import HedgerowError, message_of
+from .._from_wire import time_of_ms
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._rejected import rejection_of
 from .._types import Event
 from .key_state import KeyState, State
 from .step_runner import StepRequest, StepResult, StepRunner
+from .versions import NewerStateError
 
 
 @dataclass
 class _Alarm:
     delay: float
     time: datetime
+    shown_time: datetime
+    """For `step.alarm_time`. Until a test sets the key's time, a delay counts from the real time, as in 0.6.0."""
     attempts: int = 0
 
 
 class OfflineKey(Generic[State, Event]):
-    """Runs the steps of one key without a node, through the same JSON as an attached process. No time passes.
+    """Runs the steps of one key without a node, through the same JSON as an attached process.
 
-    With async handlers, await `send` and `ring_alarm`. A call during another step raises RuntimeError.
+    An alarm fires only by `ring_alarm`. With async handlers, await `send` and `ring_alarm`. A call during
+    another step raises RuntimeError.
 
     Example:
         key = hedgerow.testing.OfflineKey(games, state=Game(player="o"))
@@ -41,6 +47,7 @@ class OfflineKey(Generic[State, Event]):
         key: The value of `step.key`.
         state: The stored state, or its JSON, as an older release of your program has stored it. Default: none.
         node: The value of `step.node`, such as a mock. Without it, reading `step.node` fails the step.
+        time: The key's first `time`.
     """
 
     def __init__(
@@ -50,6 +57,7 @@ class OfflineKey(Generic[State, Event]):
         key: str = "offline",
         state: State | str | None = None,
         node: object = None,
+        time: datetime | None = None,
     ) -> None:
         if not isinstance(key_state, KeyState):
             raise TypeError(f"key_state is {type(key_state).__name__}: pass hedgerow.KeyState(Game, on_message=...)")
@@ -62,6 +70,24 @@ class OfflineKey(Generic[State, Event]):
         self._stored = state if state is None or isinstance(state, str) else self._json.dump(key, state)
         self._alarm: _Alarm | None = None
         self._turn = threading.Lock()
+        self._time: datetime | None = None
+        self._is_time_set = False
+        if time is not None:
+            self.time = time
+
+    @property
+    def time(self) -> datetime:
+        """The next step's `step.time`. It follows the real clock until you set it, or until `ring_alarm` advances it.
+
+        Example:
+            key.time += timedelta(hours=1)
+        """
+        return self._time or datetime.now(UTC)
+
+    @time.setter
+    def time(self, time: datetime) -> None:
+        check_aware(time=time)
+        self._time, self._is_time_set = time.astimezone(UTC), True
 
     @property
     def state(self) -> State | None:
@@ -72,6 +98,11 @@ class OfflineKey(Generic[State, Event]):
     def alarm_in(self) -> float | None:
         """The delay of the pending alarm in seconds, as given to `set_alarm`. None if the key has no alarm."""
         return None if self._alarm is None else self._alarm.delay
+
+    @property
+    def alarm_time(self) -> datetime | None:
+        """The time of the pending alarm. None if the key has no alarm."""
+        return None if self._alarm is None else self._alarm.time
 
     @overload
     def send(self: OfflineKey[Any, threading.Event], data: bytes | str) -> bytes: ...
@@ -92,7 +123,7 @@ class OfflineKey(Generic[State, Event]):
     @overload
     def ring_alarm(self: OfflineKey[Any, asyncio.Event]) -> Coroutine[Any, Any, None]: ...
     def ring_alarm(self) -> object:
-        """Runs one attempt of `on_alarm` now, and stores its changes.
+        """Runs one attempt of `on_alarm`, and stores its changes. `time` advances to the alarm's, if that is later.
 
         Raises `NotFoundError` if the key has no alarm. After a `HandlerFailedError` the alarm is still pending.
 
@@ -120,9 +151,13 @@ class OfflineKey(Generic[State, Event]):
         attempt = 1
         if data is None and alarm is not None:
             attempt = alarm.attempts = alarm.attempts + 1
-        alarm_time = None if alarm is None else alarm.time
+            if alarm.time > self.time:
+                self._time = alarm.time
+        alarm_time = None if alarm is None else alarm.shown_time
         try:
-            yield StepRequest(self._key, self._stored, data, attempt, alarm_time, lost, self._get_node)
+            yield StepRequest(self._key, self._stored, data, attempt, alarm_time, lost, self._get_node, self.time)
+        except NewerStateError as error:
+            raise HedgerowError("no_handler", str(error)) from None
         except Exception as error:
             if (rejection := rejection_of(error)) and data is not None:
                 raise HedgerowError("rejected", str(rejection)) from error
@@ -140,11 +175,17 @@ class OfflineKey(Generic[State, Event]):
         elif change.has_field("state"):
             self._stored = change.state
         if change.has_field("alarm_in_ms"):
-            delay = timedelta(milliseconds=change.alarm_in_ms)
-            self._alarm = _Alarm(delay.total_seconds(), datetime.now(UTC) + delay)
+            self._alarm = self._alarm_of(change, request.time or self.time)
         elif change.delete or change.cancel_alarm or request.data is None:
             self._alarm = None
         return None if request.data is None else reply
+
+    def _alarm_of(self, change: pb.StepChange, now: datetime) -> _Alarm:
+        delay = timedelta(milliseconds=change.alarm_in_ms)
+        if change.has_field("alarm_at_ms"):
+            time = max(now, time_of_ms(change.alarm_at_ms))
+            return _Alarm(delay.total_seconds(), time, time)
+        return _Alarm(delay.total_seconds(), now + delay, (now if self._is_time_set else datetime.now(UTC)) + delay)
 
     def _get_node(self) -> object:
         if self._node is None:

@@ -7,10 +7,9 @@ from functools import cached_property
 from operator import itemgetter
 from typing import Any
 
-from .converters import Converter, Decoding, MisfitError
-
-dump_tree = json.JSONEncoder(ensure_ascii=False, check_circular=False, allow_nan=False, separators=(",", ":")).encode
-"""Raises ValueError for NaN and infinity. A tree has no cycle."""
+from .converters import Converter, Decoding, Encoding, MisfitError
+from .differences import differences
+from .json_text import dump_tree
 
 
 class DataclassConverter(Converter):
@@ -50,21 +49,21 @@ class DataclassConverter(Converter):
         except Exception as error:
             raise MisfitError(f"makes the constructor of {self.name} raise {type(error).__name__}") from None
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if type(value) is not self._kind:
             raise self.misfit_error(value)
         attributes = getattr(value, "__dict__", {})
-        tree = attributes.copy() if tuple(attributes) == self._names else self._read_fields(value, attributes)
+        tree = attributes.copy() if tuple(attributes) == self._names else self._read_fields(value, attributes, encoding)
         fields = self.fields
         try:
             for name, item in tree.items():
                 if type(item) not in fields[name].plain:
-                    tree[name] = fields[name].encode(item)
+                    tree[name] = fields[name].encode(item, encoding)
         except MisfitError as misfit:
             misfit.inside(name)
             raise
-        if self._runs_own_code:
-            self.decode(tree, Decoding())  # a stored state that the constructor refuses would fail each later step
+        if self._runs_own_code:  # a stored state that the constructor refuses would fail each later step
+            encoding.may_differ, encoding.copies[id(value)] = True, self.decode(tree, Decoding())
         return tree
 
     def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:
@@ -102,11 +101,13 @@ class DataclassConverter(Converter):
             object.__setattr__(instance, name, value)  # the class may be frozen
         return instance
 
-    def _read_fields(self, instance: object, attributes: Mapping[str, object]) -> dict[str, object]:
+    def _read_fields(self, instance: object, attributes: Mapping[str, object], encoding: Encoding) -> dict[str, object]:
         for name in attributes.keys() - self._names:
-            is_cache = name.startswith("_") or isinstance(getattr(self._kind, name, None), cached_property)
-            if not is_cache and not self._runs_own_code:
+            if isinstance(getattr(self._kind, name, None), cached_property):
+                continue
+            if not name.startswith("_") and not self._runs_own_code:
                 raise MisfitError(f"has no annotation in {self.name}, so it would be lost", name)
+            encoding.may_differ = True
         for name in self._assigned:
             if not hasattr(instance, name):
                 raise MisfitError("is missing, and has no default", name)
@@ -115,11 +116,6 @@ class DataclassConverter(Converter):
 
 def _has_default(field: dataclasses.Field[Any]) -> bool:
     return field.default is not dataclasses.MISSING or field.default_factory is not dataclasses.MISSING
-
-
-def is_model(kind: object) -> bool:
-    """Recognizes a class of pydantic 2 without importing that package."""
-    return isinstance(kind, type) and hasattr(kind, "model_validate_json") and hasattr(kind, "model_dump_json")
 
 
 class ModelConverter(Converter):
@@ -138,13 +134,16 @@ class ModelConverter(Converter):
             decoding.is_exact, decoding.may_have_defaults = False, True
         return model
 
-    def encode(self, value: Any) -> Any:
+    def encode(self, value: Any, encoding: Encoding) -> Any:
         if type(value) is not self._kind:
             raise self.misfit_error(value)
         text = self._dump(value)
         # Pydantic checks no assignment, and writes NaN as null and a secret as stars.
-        if (path := _first_difference(value, self._validate(text))) is not None:
-            raise MisfitError("would be read back as another value", *path)
+        if value != (copy := self._validate(text)):
+            for difference in differences(value, copy):
+                if difference.kind == "value":
+                    raise MisfitError("would be read back as another value", *difference.path)
+        encoding.may_differ, encoding.copies[id(value)] = True, copy
         return json.loads(text)
 
     def _validate(self, text: str) -> Any:
@@ -170,21 +169,3 @@ def _json_of(model: Any, fields: set[str] | None = None) -> str | None:
     except ValueError:
         return None
     return text
-
-
-def _first_difference(first: Any, second: Any) -> tuple[object, ...] | None:
-    """The path of the first value that differs. A model's private attributes do not count."""
-    if first == second:
-        return None
-    if type(first) is not type(second):
-        return ()
-    if is_model(type(first)):
-        first, second = dict(iter(first)), dict(iter(second))
-    elif isinstance(first, list | tuple):
-        first, second = dict(enumerate(first)), dict(enumerate(second))
-    if not isinstance(first, dict) or first.keys() != second.keys():
-        return ()
-    for name, value in first.items():
-        if (path := _first_difference(value, second[name])) is not None:
-            return (name, *path)
-    return None

@@ -1,20 +1,20 @@
 """The JSON of the states of one type."""
 
 import dataclasses
-import json
-import math
-from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple, NoReturn, get_origin
+from functools import partial
+from typing import Any, NamedTuple, get_origin
 
-from .annotations import converter_of
-from .converters import Decoding, MisfitError
-from .record_converters import DataclassConverter, dump_tree, is_model
-from .unknown_fields import FieldMerger, Objects, Path, objects_of, unknown_fields
+from .annotations import converter_of, declaration_error
+from .converters import Decoding, Encoding, MisfitError, is_model
+from .differences import differences, differences_after
+from .field_warnings import FieldWarnings
+from .json_text import describe, dump_tree, name_of, parse_object, text_of
+from .record_converters import DataclassConverter
+from .unknown_fields import FieldMerger, Objects, objects_of, unknown_fields
+from .versions import StateVersions, check_no_version_field
 
 _MAX_STATE_BYTES = 64 * 1024
 """A state travels with each message."""
-_MAX_PATH_LENGTH = 100
-"""Maximum characters of a field's path in an error. The keys of a dict may be long."""
 _STORED_FIX = "correct the state's type, put a valid state, or delete the key"
 _NULL_FIX = "make the field optional, as `list[str] | None`, or let a service in Go store no nil (see its `Initial`)"
 _NEW_FIX = "store only values of the field's type"
@@ -27,76 +27,102 @@ class LoadedState(NamedTuple):
     text: str | None
     """None if the key has no state."""
     stored: dict[str, Any]
+    """The stored fields after their migration, without the version."""
     before: dict[str, Any]
     """The encoding of `value` before the handler's call."""
     objects: Objects
     """The objects of `before`. Empty if it equals `stored`, so no field is unknown."""
+    may_have_defaults: bool
 
 
 class StateJson:
     """Raises TypeError for a type whose states cannot be stored."""
 
-    def __init__(self, kind: type) -> None:
+    def __init__(self, kind: type, versions: StateVersions) -> None:
         is_dataclass = isinstance(kind, type) and dataclasses.is_dataclass(kind)
         if not (is_dataclass or is_model(kind) or (get_origin(kind) or kind) is dict):
             given = kind.__name__ if isinstance(kind, type) else f"an instance of {type(kind).__name__}"
             raise TypeError(f"state_type is {given}: pass the class of a dataclass or of a pydantic 2 model, or dict")
+        self.versions = versions
         try:
             self._converter = converter_of(kind)
         except MisfitError as misfit:
-            raise TypeError(f"{kind.__name__} cannot be a state, since {_describe(misfit)}") from None
+            raise declaration_error(f"{kind.__name__} cannot be a state, since {describe(misfit)}", misfit) from None
         if isinstance(self._converter, DataclassConverter) and self._converter.required:
             problem = f"the field {self._converter.required[0]!r} of {kind.__name__} has no default"
             raise TypeError(f"{problem}: give it one, for the keys without a state")
         try:
-            _text_of(self._reloaded({}))
+            text_of(self._reloaded({}))
         except MisfitError as misfit:
-            problem = f"the initial state of {kind.__name__} is invalid, since {_describe(misfit)}"
+            problem = f"the initial state of {kind.__name__} is invalid, since {describe(misfit)}"
             raise TypeError(f"{problem}: give each field a default of its type") from None
 
     def load(self, key: str, text: str | None) -> LoadedState:
-        """Decodes a stored state, or for None makes an initial one. Raises ValueError."""
+        """Decodes a stored state, or for None makes an initial one. Raises ValueError, such as `NewerStateError`."""
         try:
-            stored, decoding = {} if text is None else _parse_object(text), Decoding()
+            stored, decoding = {} if text is None else self.versions.to_current(key, parse_object(text)), Decoding()
             value = self._converter.decode(stored, decoding)
             if decoding.may_have_defaults:
-                value = self._converter.decode(self._encode(value), Decoding())
-            before = stored if decoding.is_exact else self._encode(value)
+                value = self._converter.decode(self._encode(value, Encoding()), Decoding())
+            before = stored if decoding.is_exact else self._encode(value, Encoding())
             objects = {} if before is stored or text is None or before == stored else dict(objects_of(value, before))
-            return LoadedState(value, text, stored, before, objects)
+            return LoadedState(value, text, stored, before, objects, decoding.may_have_defaults)
         except (MisfitError, RecursionError) as error:
-            problem = f"the stored state of {key!r} cannot be read, since {_describe(error)}"
+            problem = f"the stored state of {key!r} cannot be read, since {describe(error)}"
             is_null = isinstance(error, MisfitError) and error.problem.startswith("is None,")
             raise ValueError(f"{problem}: {_NULL_FIX if is_null else _STORED_FIX}") from None
 
     def dump(self, key: str, value: object) -> str:
         """Raises ValueError."""
         try:
-            return _checked_size(key, tree := self._encode(value), _text_of(tree))
+            tree = self._encode(value, Encoding())
+            return _checked_size(key, tree, self._text_to_store(tree))
         except (MisfitError, RecursionError) as error:
             raise _new_state_error(key, error) from None
 
-    def dump_changed(self, key: str, loaded: LoadedState, on_lost: Callable[[Path], None]) -> str | None:
-        """Returns None if the state is unchanged. `on_lost` gets each unknown field that is lost. Raises ValueError."""
-        value, stored_text, stored, before, objects = loaded
+    def dump_changed(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> str | None:
+        """Returns None if the state is unchanged. Warns if the next step will see another state. Raises ValueError."""
         try:
-            after = self._encode(value)
-            text = _text_of(after)
+            after = self._encode(loaded.value, encoding := Encoding())
+            text = self._text_to_store(after)
+            for difference in differences_after(self._converter, loaded.value, after, encoding):
+                warnings.warn_of_difference(f"the state of {key!r}", difference)
             # Equal trees may differ, by the order of a dict, or by True in the place of 1.
-            if text == stored_text or (after == before and text == _text_of(before)):
+            if text == loaded.text or (after == loaded.before and text == self._text_to_store(loaded.before)):
                 return None
-            merged = after
-            if objects:
-                merged = FieldMerger(objects | dict(objects_of(value, after)), on_lost).merge(stored, before, after)
-            if merged is not after and merged != after:
-                if self._loads_as(merged, after):
-                    after, text = merged, _text_of(merged)
-                else:
-                    for field in unknown_fields(stored, before):
-                        on_lost(field)
+            if loaded.objects and (merged := self._with_unknown_fields(key, loaded, after, warnings)) is not after:
+                after, text = merged, self._text_to_store(merged)
         except (MisfitError, RecursionError) as error:
             raise _new_state_error(key, error) from None
         return _checked_size(key, after, text)
+
+    def check_unknown_fields(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
+        """Warns of the stored fields that the type lacks, unless it has a version."""
+        if loaded.objects and self.versions.version == 1:
+            for field in unknown_fields(loaded.stored, loaded.before):
+                warnings.warn_of_unknown(key, field.path)
+
+    def check_defaults(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
+        """After a step that stores nothing: warns of a default that differs for the next step, such as a random id."""
+        if loaded.may_have_defaults and (again := self._reloaded(loaded.stored)) != loaded.before:
+            for difference in differences(loaded.before, again):
+                warnings.warn_of_changing_default(key, difference.path or ("",))
+
+    def _with_unknown_fields(
+        self, key: str, loaded: LoadedState, after: dict[str, Any], warnings: FieldWarnings
+    ) -> dict[str, Any]:
+        """Returns `after` itself if it gets no further field."""
+        objects = loaded.objects | dict(objects_of(loaded.value, after))
+        merger = FieldMerger(objects, partial(warnings.warn_of_loss, key))
+        merged: dict[str, Any] = merger.merge(loaded.stored, loaded.before, after)
+        merger.report_moved(loaded.stored, loaded.before, after, merged)
+        if merged is after or merged == after:
+            return after
+        if self._loads_as(merged, after):
+            return merged
+        for field in unknown_fields(loaded.stored, loaded.before):
+            warnings.warn_of_loss(key, field.path)
+        return after
 
     def _loads_as(self, merged: dict[str, Any], after: dict[str, Any]) -> bool:
         """False if a kept field would undo the step's change, as when a validator reads a field's old name."""
@@ -109,68 +135,21 @@ class StateJson:
 
     def _reloaded(self, tree: dict[str, Any]) -> dict[str, Any]:
         """The encoding of the state that a step gets from this stored tree."""
-        return self._encode(self._converter.decode(tree, Decoding()))
+        return self._encode(self._converter.decode(tree, Decoding()), Encoding())
 
-    def _encode(self, value: object) -> dict[str, Any]:
-        tree = self._converter.encode(value)
+    def _encode(self, value: object, encoding: Encoding) -> dict[str, Any]:
+        tree = self._converter.encode(value, encoding)
         if not isinstance(tree, dict):
             raise MisfitError("is no JSON object")
+        check_no_version_field(tree)
         return tree
 
-
-def name_of(path: Sequence[object]) -> str:
-    return repr(".".join(map(str, path))[:_MAX_PATH_LENGTH])
-
-
-def _describe(error: MisfitError | RecursionError) -> str:
-    if isinstance(error, RecursionError):
-        return "it contains itself, or has too many levels"
-    return f"the field {name_of(error.path)} {error.problem}" if error.path else f"it {error.problem}"
+    def _text_to_store(self, tree: dict[str, Any]) -> str:
+        return text_of(self.versions.with_version(tree))
 
 
 def _new_state_error(key: str, error: MisfitError | RecursionError) -> ValueError:
-    return ValueError(f"the new state of {key!r} cannot be stored, since {_describe(error)}: {_NEW_FIX}")
-
-
-def _refuse_constant(_: str) -> NoReturn:
-    raise ValueError("JSON has no NaN and no infinity")
-
-
-_parse = json.JSONDecoder(parse_constant=_refuse_constant).decode
-
-
-def _parse_object(text: str) -> dict[str, Any]:
-    try:
-        tree = _parse(text)
-    except ValueError:
-        tree = None
-    if not isinstance(tree, dict):
-        raise MisfitError("is no JSON object")
-    return tree
-
-
-def _text_of(tree: dict[str, Any]) -> str:
-    """Raises `MisfitError`."""
-    try:
-        text = dump_tree(tree)
-        if not text.isascii():
-            text.encode()
-    except ValueError:
-        _check_scalars(tree)
-        raise MisfitError("has an integer with too many digits") from None
-    return text
-
-
-def _check_scalars(tree: object, path: Path = ()) -> None:
-    """Finds the value that has failed the encoding."""
-    if isinstance(tree, float) and not math.isfinite(tree):
-        raise MisfitError("is NaN or infinite, which JSON lacks", *path)
-    if isinstance(tree, str) and tree.encode(errors="replace").decode() != tree:
-        raise MisfitError("has a lone surrogate, which UTF-8 lacks", *path)
-    if isinstance(tree, dict | list):
-        for name, item in tree.items() if isinstance(tree, dict) else enumerate(tree):
-            _check_scalars(name, path)
-            _check_scalars(item, (*path, name))
+    return ValueError(f"the new state of {key!r} cannot be stored, since {describe(error)}: {_NEW_FIX}")
 
 
 def _checked_size(key: str, tree: dict[str, Any], text: str) -> str:

@@ -6,10 +6,10 @@ import asyncio
 import math
 import threading
 from collections.abc import Callable
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, Generic, Literal, overload
 
-from .._arguments import Seconds
+from .._arguments import Seconds, check_aware
 from .._types import Event
 
 if TYPE_CHECKING:
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 _MAX_ALARM_DELAY = 50 * 365 * 86_400
 """Seconds of 50 years. A time since 1970 that is given as a delay exceeds it."""
 
-Request = float | Literal["cancel", "delete"] | None
-"""The last call of a step that counts. A number is the alarm's delay in seconds."""
+Request = float | datetime | Literal["cancel", "delete"] | None
+"""The last call of a step that counts. A number is the alarm's delay in seconds, and a datetime its time."""
 
 
 class _NodeProperty:
@@ -35,7 +35,7 @@ class _NodeProperty:
 
 
 class Step(Generic[Event]):
-    """One call of a handler of `KeyState`. In asyncio its type is `Step[asyncio.Event]`.
+    """One call of an actor's method or of a handler of `KeyState`. In asyncio its type is `Step[asyncio.Event]`.
 
     Its methods take effect with the step's commit, and the last call counts. After the handler has returned, they raise
     RuntimeError.
@@ -52,8 +52,11 @@ class Step(Generic[Event]):
         lost: Event,
         get_node: Callable[[], object],
         handles_alarm: bool,
+        time: datetime | None = None,
     ) -> None:
         self.key = key
+        self.time = time or datetime.now(UTC)
+        """Start of the step in UTC, by the node's clock. A test without a node can set it."""
         self.attempt = attempt
         """Number of the attempt of this message or alarm, from 1."""
         self.alarm_time = alarm_time
@@ -74,17 +77,28 @@ class Step(Generic[Event]):
         Example:
             step.set_alarm(20)
         """
-        self._check_running("set_alarm")
-        if not self._handles_alarm:
-            raise RuntimeError("set_alarm needs a handler: pass on_alarm to KeyState")
-        if self._request == "delete":
-            raise RuntimeError("set_alarm follows delete, and an alarm needs a state: remove one of the two calls")
+        self._check_alarm("set_alarm")
         seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
         if isinstance(seconds, bool) or not isinstance(seconds, int | float):
             raise TypeError(f"delay is {type(delay).__name__}: pass the seconds from now as a number, or a timedelta")
         if not -math.inf < seconds <= _MAX_ALARM_DELAY:
             raise ValueError(f"delay is {seconds} seconds: give a delay, not a time, of at most 50 years")
         self._request = float(max(0, seconds))
+
+    def set_alarm_at(self, time: datetime) -> None:
+        """Calls `on_alarm` at `time`, in place of a pending alarm. A past time is due at once.
+
+        In the alarm's step, `step.time >= time` holds. Raises ValueError for a naive datetime and for a time more than
+        50 years ahead, and RuntimeError as `set_alarm` does.
+
+        Example:
+            step.set_alarm_at(step.time + timedelta(minutes=15))
+        """
+        self._check_alarm("set_alarm_at")
+        check_aware(time=time)
+        if (time - self.time).total_seconds() > _MAX_ALARM_DELAY:
+            raise ValueError(f"time is {time.isoformat()}: pass a time at most 50 years ahead")
+        self._request = time
 
     def cancel_alarm(self) -> None:
         """Removes the key's alarm, if it has one.
@@ -104,6 +118,13 @@ class Step(Generic[Event]):
         """
         self._check_running("delete")
         self._request = "delete"
+
+    def _check_alarm(self, method: str) -> None:
+        self._check_running(method)
+        if not self._handles_alarm:
+            raise RuntimeError(f"{method} needs a handler: pass on_alarm to KeyState, or define it in the actor")
+        if self._request == "delete":
+            raise RuntimeError(f"{method} follows delete, and an alarm needs a state: remove one of the two calls")
 
     def _check_running(self, method: str) -> None:
         if self._has_ended:

@@ -2,19 +2,17 @@
 
 import inspect
 from collections.abc import Callable
-from datetime import datetime
-from functools import partial
+from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._log import logger
+from .field_warnings import FieldWarnings
 from .key_state import KeyState
-from .state_json import LoadedState, name_of
+from .state_json import LoadedState
 from .step import Step
-from .unknown_fields import Path
 
-_MAX_LOST_FIELDS = 100
-"""Maximum lost fields of one prefix that get a warning. Stored names may be data, so they have no other limit."""
+_EPOCH = datetime.fromtimestamp(0, UTC)
+_MILLISECOND = timedelta(milliseconds=1)
 
 
 class StepRequest(NamedTuple):
@@ -27,6 +25,8 @@ class StepRequest(NamedTuple):
     alarm_time: datetime | None
     lost: Any
     get_node: Callable[[], object]
+    time: datetime | None
+    """None if an older node has sent none."""
 
 
 class StepResult(NamedTuple):
@@ -41,8 +41,7 @@ class StepRunner:
     def __init__(self, handlers: KeyState[Any, Any]) -> None:
         self._handlers = handlers
         self._json = handlers._json
-        self._lost_fields: set[object] = set()
-        """Names of the fields that have had their warning. A whole path may have a new key of a dict each time."""
+        self._warnings = FieldWarnings()
 
     def run(self, request: StepRequest) -> StepResult:
         loaded, step = self._begin(request)
@@ -63,10 +62,12 @@ class StepRunner:
         return self._result_of(request, loaded, step, returned)
 
     def _begin(self, request: StepRequest) -> tuple[LoadedState, Step[Any]]:
-        key, state, data, attempt, alarm_time, lost, get_node = request
+        key, state, data, attempt, alarm_time, lost, get_node, time = request
         handles_alarm = self._handlers._on_alarm is not None
-        step = Step(key, attempt, None if data is None else alarm_time, lost, get_node, handles_alarm)
-        return self._json.load(key, state), step
+        step = Step(key, attempt, None if data is None else alarm_time, lost, get_node, handles_alarm, time)
+        loaded = self._json.load(key, state)
+        self._json.check_unknown_fields(key, loaded, self._warnings)
+        return loaded, step
 
     def _call_handler(self, request: StepRequest, loaded: LoadedState, step: Step[Any]) -> object:
         if request.data is not None:
@@ -80,16 +81,20 @@ class StepRunner:
         reply = returned if request.data is not None or inspect.iscoroutine(returned) else None
         if step._request == "delete":
             return StepResult(reply, pb.StepChange(delete=True))
-        state = self._json.dump_changed(request.key, loaded, partial(self._warn_of_loss, request.key))
-        if not isinstance(step._request, float):
-            return StepResult(reply, pb.StepChange(state=state, cancel_alarm=step._request == "cancel"))
-        if state is None and request.state is None:  # the node drops an alarm without a state
+        state = self._json.dump_changed(request.key, loaded, self._warnings)
+        sets_alarm = isinstance(step._request, float | datetime)
+        if state is None and request.state is None and sets_alarm:  # the node drops an alarm without a state
             state = self._json.dump(request.key, loaded.value)
-        return StepResult(reply, pb.StepChange(state=state, alarm_in_ms=step._request * 1000))
+        if state is None:
+            self._json.check_defaults(request.key, loaded, self._warnings)
+        return StepResult(reply, _change_of(state, step))
 
-    def _warn_of_loss(self, key: str, field: Path) -> None:
-        if field[-1] not in self._lost_fields and len(self._lost_fields) < _MAX_LOST_FIELDS:
-            self._lost_fields.add(field[-1])
-            problem = "which its type lacks"
-            fix = "add the field to the type if it is still in use"
-            logger.warning("the state of %r loses the field %s, %s: %s", key, name_of(field), problem, fix)
+
+def _change_of(state: str | None, step: Step[Any]) -> pb.StepChange:
+    if isinstance(step._request, float):
+        return pb.StepChange(state=state, alarm_in_ms=step._request * 1000)
+    if not isinstance(step._request, datetime):
+        return pb.StepChange(state=state, cancel_alarm=step._request == "cancel")
+    at_ms = max(0, -((_EPOCH - step._request) // _MILLISECOND))  # rounded up, so the alarm is never early
+    in_ms = max(0, at_ms - (step.time - _EPOCH) / _MILLISECOND)  # for an older node
+    return pb.StepChange(state=state, alarm_at_ms=float(at_ms), alarm_in_ms=float(in_ms))

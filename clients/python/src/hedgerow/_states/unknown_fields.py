@@ -4,12 +4,12 @@ import json
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from .converters import EXACT_INTEGERS, SCALARS
+from .json_text import Path
 
 _Name = TypeVar("_Name")
-Path = tuple[object, ...]
 Objects = dict[int, object]
 """The program's object for each dict and list of an encoding, by the `id` of that dict or list."""
 
@@ -49,6 +49,18 @@ class FieldMerger:
             return self._merge_lists(stored, before, after, path)
         return self._merge_dicts(stored, before, after, path) if type(after) is dict else after
 
+    def report_moved(self, stored: Any, before: Any, after: Any, merged: Any) -> None:
+        """Reports the unknown fields of the objects that the step has moved to another list, dict or field."""
+        objects, kept = self._objects, defaultdict[int, set[str]](set)
+        if not (fields := [field for field in unknown_fields(stored, before) if id(field.owner) in objects]):
+            return
+        for tree, merged_tree in _paired_objects(after, merged):
+            if id(tree) in objects:
+                kept[id(objects[id(tree)])].update(merged_tree)
+        for path, owner in fields:
+            if (names := kept.get(id(objects[id(owner)]))) is not None and path[-1] not in names:
+                self._on_lost(path)
+
     def _merge_dicts(self, stored: dict[str, Any], before: dict[str, Any], after: dict[str, Any], path: Path) -> Any:
         """A new object gets the fields of the object that it replaces, since it may be a changed copy."""
         origins = self._same_objects(before, after)
@@ -70,7 +82,7 @@ class FieldMerger:
         if len(origins) < len(after):  # otherwise the step has only removed items
             for old in set(removed).difference(origins.values()):
                 for field in unknown_fields(stored[old], before[old], (*path, old)):
-                    self._on_lost(field)
+                    self._on_lost(field.path)
         merged = after.copy()
         for new, old in origins.items():
             merged[new] = self.merge(stored[old], before[old], after[new], (*path, old))
@@ -138,11 +150,31 @@ def _origins_of(before: list[Any], after: list[Any]) -> dict[int, int]:
     return origins
 
 
-def unknown_fields(stored: Any, known: Any, path: Path = ()) -> Iterator[Path]:
-    """The paths that the tree `stored` has, and the tree `known` lacks."""
+class UnknownField(NamedTuple):
+    path: Path
+    owner: dict[str, Any]
+    """The object of the known tree that lacks the field."""
+
+
+def unknown_fields(stored: Any, known: Any, path: Path = ()) -> Iterator[UnknownField]:
+    """The fields that the tree `stored` has, and the tree `known` lacks."""
+    if stored == known:
+        return
     if type(stored) is list and type(known) is list:
-        for index, (item, known_item) in enumerate(zip(stored, known, strict=False)):
+        for index, (item, known_item) in enumerate(zip(_in_order_of(known, stored), known, strict=True)):
             yield from unknown_fields(item, known_item, (*path, index))
     elif type(stored) is dict and type(known) is dict:
         for name, value in stored.items():
-            yield from unknown_fields(value, known[name], (*path, name)) if name in known else [(*path, name)]
+            if name not in known:
+                yield UnknownField((*path, name), known)
+            elif type(value) not in SCALARS:
+                yield from unknown_fields(value, known[name], (*path, name))
+
+
+def _paired_objects(after: Any, merged: Any) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+    """Each object of `after`, with its form in `merged`."""
+    if type(after) is dict:
+        yield after, merged
+    for name, part in after.items() if type(after) is dict else enumerate(after):
+        if type(part) in (dict, list):
+            yield from _paired_objects(part, merged[name])

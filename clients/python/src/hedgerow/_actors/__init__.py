@@ -1,0 +1,1 @@
+"""Typed actors: a class whose methods are the messages of a `KeyState`."""

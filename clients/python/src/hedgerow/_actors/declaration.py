@@ -1,0 +1,133 @@
+"""Makes the class of an actor into a `KeyState` and a table of methods."""
+
+import dataclasses
+import inspect
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from .._arguments import Seconds, check_text
+from .._errors import HedgerowError
+from .._runtime.callbacks import is_async
+from .._states.annotations import UnknownTypeError
+from .._states.converters import is_model
+from .._states.key_state import KeyState
+from .._states.versions import Migrate, NewerStateError
+from .dispatch import MethodDispatcher
+from .method_json import MethodJson
+from .signatures import check_alarm_handler
+
+METHOD_NAME = "__hedgerow_method__"
+"""Attribute of a declared function, with its name in messages."""
+_DECLARATION = "__hedgerow_actor__"
+"""Attribute of an actor's class: its `ActorDeclaration`, or its `ActorOptions` while an annotation is unknown."""
+
+
+class ActorOptions(NamedTuple):
+    prefix: str
+    version: int
+    migrate: Migrate | None
+    alarm_timeout: Seconds | None
+    max_concurrent_alarms: int | None
+
+
+class ActorDeclaration:
+    """Raises TypeError and ValueError for a class that cannot be an actor."""
+
+    def __init__(self, kind: type, options: ActorOptions) -> None:
+        self.prefix = options.prefix
+        self._kind = kind
+        functions = _declared_functions(kind)
+        on_alarm = getattr(kind, "on_alarm", None)
+        dispatcher = MethodDispatcher()
+        on_message: Any = dispatcher.dispatch_async if _are_async(kind, functions, on_alarm) else dispatcher.dispatch
+        self.key_state: KeyState[Any, Any] = KeyState(
+            kind,
+            on_message=on_message,
+            on_alarm=on_alarm,
+            alarm_timeout=options.alarm_timeout,
+            max_concurrent_alarms=options.max_concurrent_alarms,
+            version=options.version,
+            migrate=options.migrate,
+        )
+        if on_alarm is not None:
+            check_alarm_handler(kind, inspect.getattr_static(kind, "on_alarm"))
+        self._methods: dict[object, MethodJson] = {}
+        """By function, also by the overridden function of a base class."""
+        for attribute, function in functions.items():
+            method = MethodJson(kind, getattr(function, METHOD_NAME), function)
+            dispatcher.add(method)
+            self._methods |= {vars(base)[attribute]: method for base in kind.__mro__ if attribute in vars(base)}
+
+    def key_of(self, id: str) -> str:
+        check_text(id=id)
+        return self.prefix + id
+
+    def method_of(self, function: object) -> MethodJson:
+        if callable(function) and (method := self._methods.get(function)):
+            return method
+        given, name = getattr(function, "__qualname__", type(function).__name__), self._kind.__name__
+        raise TypeError(f"{given} is no method of the actor {name}: pass {name}.NAME, which has @hedgerow.method")
+
+    def state_of(self, key: str, text: str | None) -> Any:
+        """The state for a reader, and for None the initial state. Raises `no_handler` and `handler_failed`."""
+        try:
+            return self.key_state._json.load(key, text).value
+        except NewerStateError as error:
+            raise HedgerowError("no_handler", str(error)) from None
+        except ValueError as error:
+            raise HedgerowError("handler_failed", str(error)) from error.__cause__
+
+
+def declare(kind: type, options: ActorOptions) -> None:
+    if not (isinstance(kind, type) and (is_model(kind) or _is_whole_dataclass(kind))):
+        problem = f"{getattr(kind, '__name__', type(kind).__name__)} is no dataclass and no pydantic 2 model"
+        raise TypeError(f"{problem}: put @dataclass below @hedgerow.actor")
+    setattr(kind, _DECLARATION, options)
+    with suppress(UnknownTypeError):  # the first use raises it, unless the module has defined the name by then
+        declaration_of(kind)
+
+
+def declaration_of(kind: type) -> ActorDeclaration:
+    """Raises TypeError for a class that is no actor."""
+    declared = vars(kind).get(_DECLARATION) if isinstance(kind, type) else None
+    if isinstance(declared, ActorOptions):
+        setattr(kind, _DECLARATION, declared := ActorDeclaration(kind, declared))
+    if not isinstance(declared, ActorDeclaration):
+        given = kind.__name__ if isinstance(kind, type) else f"an instance of {type(kind).__name__}"
+        raise TypeError(f'{given} is no actor: pass a class with @hedgerow.actor("PREFIX/")')
+    return declared
+
+
+def _is_whole_dataclass(kind: type) -> bool:
+    """False for a subclass of a dataclass that adds annotations without its own `@dataclass`: they are no fields."""
+    return "__dataclass_fields__" in vars(kind) or (
+        dataclasses.is_dataclass(kind) and not inspect.get_annotations(kind)
+    )
+
+
+def _declared_functions(kind: type) -> dict[str, Callable[..., object]]:
+    """The functions with `@hedgerow.method` by their attributes, with the inherited ones."""
+    attributes = {name: value for base in reversed(kind.__mro__) for name, value in vars(base).items()}
+    functions: dict[str, Callable[..., object]] = {}
+    for name, value in attributes.items():
+        inner = value.fget if isinstance(value, property) else getattr(value, "__func__", value)
+        if not isinstance(getattr(inner, METHOD_NAME, None), str):
+            continue
+        if not inspect.isfunction(value):
+            raise TypeError(f"{kind.__name__}.{name} is a {type(value).__name__}: make it a plain method")
+        if name == "on_alarm":
+            raise TypeError(f"{kind.__name__}.on_alarm is only for the alarm: remove its @hedgerow.method")
+        functions[name] = value
+    if not functions:
+        raise TypeError(f"{kind.__name__} has no method to call: put @hedgerow.method above at least one")
+    return functions
+
+
+def _are_async(kind: type, functions: dict[str, Callable[..., object]], on_alarm: object) -> bool:
+    handlers = functions | ({"on_alarm": on_alarm} if callable(on_alarm) else {})
+    names = {is_async(function): name for name, function in handlers.items()}
+    if len(names) > 1:
+        problem = f"{kind.__name__}.{names[True]} is an async function, and {names[False]} is not"
+        raise TypeError(f"{problem}: use async def for all methods and on_alarm, or for none")
+    return True in names

@@ -1,0 +1,129 @@
+"""The decorators that declare an actor and its methods."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Coroutine
+from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeVar, overload
+
+from .._arguments import Seconds, check_text
+from .._states.step import Step
+from .._states.versions import Migrate
+from .declaration import METHOD_NAME, ActorOptions, declare
+
+Actor = TypeVar("Actor")
+Arguments = ParamSpec("Arguments")
+Result = TypeVar("Result")
+_Actor_contra = TypeVar("_Actor_contra", contravariant=True)
+_Result_co = TypeVar("_Result_co", covariant=True)
+_Returned_co = TypeVar("_Returned_co", covariant=True)
+
+
+class Method(Protocol[_Actor_contra, Arguments, _Result_co, _Returned_co]):
+    """The type of a function with `@hedgerow.method`. At run time it is that function.
+
+    Its parameters are the actor's class, the arguments after the step, a sender's result, and what the function itself
+    returns: the result or its coroutine.
+    """
+
+    def _sender_result(self) -> _Result_co:
+        """Exists only for type checkers, which thus refuse a function without the decorator."""
+
+    def __call__(
+        self, actor: _Actor_contra, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+    ) -> _Returned_co: ...
+    @overload
+    def __get__(self, actor: None, owner: type, /) -> Self: ...
+    @overload
+    def __get__(self, actor: object, owner: type, /) -> Callable[Concatenate[Step[Any], Arguments], _Returned_co]: ...
+
+
+class _MethodDecorator(Protocol):
+    @overload
+    def __call__(
+        self, function: Callable[Concatenate[Actor, Step[Any], Arguments], Coroutine[Any, Any, Result]], /
+    ) -> Method[Actor, Arguments, Result, Coroutine[Any, Any, Result]]: ...
+    @overload
+    def __call__(
+        self, function: Callable[Concatenate[Actor, Step[Any], Arguments], Result], /
+    ) -> Method[Actor, Arguments, Result, Result]: ...
+
+
+@overload
+def method(
+    function: Callable[Concatenate[Actor, Step[Any], Arguments], Coroutine[Any, Any, Result]], /
+) -> Method[Actor, Arguments, Result, Coroutine[Any, Any, Result]]: ...
+@overload
+def method(
+    function: Callable[Concatenate[Actor, Step[Any], Arguments], Result], /
+) -> Method[Actor, Arguments, Result, Result]: ...
+@overload
+def method(*, name: str) -> _MethodDecorator: ...
+def method(function: object = None, /, *, name: str | None = None) -> object:
+    """Lets senders call a method of an actor. It takes `self`, the step, and annotated arguments.
+
+    The method changes `self` in place, and raises `Rejected` to refuse the call. After any error nothing is stored.
+    Arguments and the result may have the types of a state's fields. Without an annotation the result is `Any`.
+
+    A call is the message `{"method": "bid", "args": ["ann", 10]}`, and its reply is the result's JSON. The message has
+    the arguments in their declared order, so add a new parameter at the end, with a default.
+
+    Example:
+        @hedgerow.method
+        def bid(self, step: hedgerow.Step, bidder: str, amount: int = 1) -> int: ...
+
+    Args:
+        name: The method's name in messages, as for an actor in another language. Default: the function's name.
+    """
+    if name is not None:
+        check_text(name=name)
+
+    def mark(function: object) -> object:
+        if not inspect.isfunction(function):
+            fix = 'put it right above the def, and give another name as name="..."'
+            raise TypeError(f"@hedgerow.method has got a {type(function).__name__}: {fix}")
+        setattr(function, METHOD_NAME, name or function.__name__)
+        return function
+
+    return mark if function is None else mark(function)
+
+
+def actor(
+    prefix: str,
+    *,
+    version: int = 1,
+    migrate: Migrate | None = None,
+    alarm_timeout: Seconds | None = None,
+    max_concurrent_alarms: int | None = None,
+) -> Callable[[type[Actor]], type[Actor]]:
+    """Makes a dataclass or pydantic model a durable actor: each key under `prefix` has one stored instance.
+
+    Senders call its functions with `@hedgerow.method`, one at a time for each key. Its alarm calls
+    `on_alarm(self, step)`. Either all of these are async, for `attach_async`, or none. Any client can call either kind.
+
+    Raises TypeError for a field, parameter or result that has no JSON. If an annotation names a class that the module
+    defines later, the check waits for the actor's first use. The options are those of `KeyState`.
+
+    Example:
+        @hedgerow.actor("counters/")
+        @dataclass
+        class Counter:
+            count: int = 0
+
+            @hedgerow.method
+            def add(self, step: hedgerow.Step, amount: int) -> int:
+                self.count += amount
+                return self.count
+
+        with hedgerow.attach("http://127.0.0.1:9090", actors=[Counter]) as node:
+            print(node.actor(Counter, "7").call(Counter.add, 2))
+    """
+    if isinstance(prefix, type):
+        raise TypeError('@hedgerow.actor needs a prefix: write @hedgerow.actor("auctions/")')
+    check_text(prefix=prefix)
+
+    def decorate(kind: type[Actor]) -> type[Actor]:
+        declare(kind, ActorOptions(prefix, version, migrate, alarm_timeout, max_concurrent_alarms))
+        return kind
+
+    return decorate

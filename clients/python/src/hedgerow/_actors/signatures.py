@@ -1,0 +1,87 @@
+"""Reads and checks the parameters and annotations of an actor's functions."""
+
+import inspect
+import typing
+from collections.abc import Callable
+from contextlib import suppress
+from inspect import Parameter, Signature
+from types import SimpleNamespace
+from typing import Annotated, Any, get_args, get_origin
+
+from .._arguments import check_callable
+from .._states.annotations import UnknownNameError, converter_of, declaration_error
+from .._states.converters import Converter, MisfitError
+from .._states.json_text import describe
+from .._states.step import Step
+
+_POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+_CONSTRAINT_PACKAGES = ("pydantic", "annotated_types")
+
+
+def sender_signature(kind: type, function: Callable[..., object]) -> Signature:
+    """The signature without `self` and the step. Raises TypeError."""
+    title = f"{kind.__name__}.{function.__name__}"
+    check_callable(**{title: function})
+    try:
+        signature = inspect.signature(function)
+    except NameError as error:  # from Python 3.14, this call evaluates the annotations
+        misfit = UnknownNameError(error.name)
+        raise declaration_error(describe(misfit, f"an annotation of {title}"), misfit) from None
+    parameters = list(signature.parameters.values())
+    if len(parameters) < 2 or not _may_be_step(kind, function, parameters[1]):
+        raise TypeError(f"{title} does not take the step: begin its parameters with self, step: hedgerow.Step")
+    for parameter in parameters[2:]:
+        if parameter.kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
+            problem = f"the parameter {parameter.name!r} of {title} takes any number of arguments"
+            raise TypeError(f"{problem}: take a list or a dict")
+    return signature.replace(parameters=parameters[2:])
+
+
+def check_alarm_handler(kind: type, function: Any) -> None:
+    try:
+        if not inspect.isfunction(function):
+            raise TypeError
+        inspect.signature(function).bind(None, None)
+    except TypeError:
+        raise TypeError(f"{kind.__name__}.on_alarm has other parameters: take self, step: hedgerow.Step") from None
+    except NameError:  # from Python 3.14, for an annotation that only type checkers know
+        return
+
+
+def converter_for(kind: type, function: Callable[..., object], annotation: object, whole: str) -> Converter:
+    """Raises TypeError, which names the parameter or result as `whole`."""
+    try:
+        annotation = _evaluate(kind, function, annotation)
+        if _has_constraint(annotation):
+            raise MisfitError("has a constraint of pydantic, which only a model checks: put the value into a model")
+        return converter_of(annotation)
+    except MisfitError as misfit:
+        raise declaration_error(describe(misfit, whole), misfit) from None
+
+
+def _may_be_step(kind: type, function: Callable[..., object], parameter: Parameter) -> bool:
+    annotation: object = Any
+    if parameter.annotation is not Parameter.empty:
+        with suppress(MisfitError):  # only type checkers need this annotation
+            annotation = _evaluate(kind, function, parameter.annotation)
+    return parameter.kind in _POSITIONAL and (get_origin(annotation) or annotation) in (Step, Any, object)
+
+
+def _evaluate(kind: type, function: Callable[..., object], annotation: object) -> object:
+    """Evaluates the texts in an annotation. They may name the actor's class, and the classes inside it."""
+    holder = SimpleNamespace(__annotations__={"value": annotation})
+    inner = {name: each for base in kind.__mro__[::-1] for name, each in vars(base).items() if isinstance(each, type)}
+    names = {**inner, kind.__name__: kind}
+    try:
+        return typing.get_type_hints(holder, inspect.unwrap(function).__globals__, names, include_extras=True)["value"]
+    except NameError as error:
+        raise UnknownNameError(error.name) from None
+    except (AttributeError, SyntaxError, TypeError) as error:
+        raise MisfitError(f"has an annotation that is no type ({error}): correct it") from None
+
+
+def _has_constraint(annotation: object) -> bool:
+    arguments = get_args(annotation)
+    notes = arguments[1:] if get_origin(annotation) is Annotated else ()
+    is_constrained = any(type(note).__module__.startswith(_CONSTRAINT_PACKAGES) for note in notes)
+    return is_constrained or any(map(_has_constraint, arguments))

@@ -1,0 +1,124 @@
+"""Compares a value with the copy that returns from its JSON. Python's `==` would miss a lost zone or subclass."""
+
+import dataclasses
+from collections import deque
+from collections.abc import Iterable, Iterator
+from datetime import UTC, datetime
+from functools import cached_property
+from typing import Any, Literal, NamedTuple
+
+from .converters import SCALARS, Converter, Decoding, Encoding, is_model
+from .json_text import Path
+
+Kind = Literal["value", "type", "zone", "fold", "attribute"]
+
+_EPOCH = datetime.fromtimestamp(0, UTC)
+_DATA = (*SCALARS, list, tuple, set, dict, datetime)
+"""The attributes that are compared though they are no fields. A lock or a logger differs in each instance."""
+_MISSING = object()
+_PROBLEMS: dict[Kind, str] = {
+    "value": "is read back as another value: let the type's constructor and validators keep what they get",
+    "type": "is read back as another class: store a value of exactly the annotated type",
+    "zone": "keeps its offset but loses its time zone: store UTC, and call astimezone(zone) before you add days",
+    "fold": "is a naive time that loses its fold: store a time in UTC",
+    "attribute": "is not stored: declare it as a field, or as a cached_property if it is a cache",
+}
+
+
+class Difference(NamedTuple):
+    kind: Kind
+    path: Path
+    field: object
+    """The last name in `path` that a class declares. The other names may be data."""
+
+    @property
+    def problem(self) -> str:
+        """Follows the field's name, and ends with the fix."""
+        return _PROBLEMS[self.kind]
+
+
+def differences_after(converter: Converter, value: object, tree: object, encoding: Encoding) -> Iterable[Difference]:
+    """How `value` differs once it is decoded from `tree`, the result of `encoding`."""
+    if not encoding.may_differ:
+        return ()
+    copy = encoding.copies.get(id(value), _MISSING)
+    return differences(value, converter.decode(tree, Decoding()) if copy is _MISSING else copy)
+
+
+def differences(value: Any, copy: Any, path: Path = (), field: object = None) -> Iterator[Difference]:
+    kind = type(value)
+    if isinstance(value, datetime) and isinstance(copy, datetime):
+        if found := _difference_of_times(value, copy):
+            yield Difference(found, path, field)
+    elif kind is type(copy) and (is_model(kind) or dataclasses.is_dataclass(kind)):
+        yield from _differences_of_records(value, copy, path)
+    elif (parts := _paired_parts(value, copy)) is not None:
+        if kind is not type(copy) or (kind is deque and value.maxlen != copy.maxlen):
+            yield Difference("type", path, field)
+        for name, part, copied in parts:
+            if type(part) is not type(copied) or type(part) not in SCALARS or part != copied:
+                yield from differences(part, copied, (*path, name), field)
+    elif value != copy:
+        yield Difference("value", path, field)
+    elif not isinstance(copy, kind) and {kind, type(copy)} != {int, float}:
+        yield Difference("type", path, field)
+
+
+def has_zone(time: datetime) -> bool:
+    """Whether the time's offset depends on its date."""
+    return time.tzinfo is not None and time.tzinfo.utcoffset(None) is None
+
+
+def _difference_of_times(time: datetime, copy: datetime) -> Kind | None:
+    if _comparable(time) != _comparable(copy):
+        return "value"
+    if has_zone(time) and not has_zone(copy):
+        return "zone"
+    if time.tzinfo is None and time.fold != copy.fold:
+        return "fold"
+    return None if isinstance(copy, type(time)) else "type"
+
+
+def _comparable(value: object) -> object:
+    """In the hour that autumn repeats, a time equals no time of another zone. Its distance from 1970 does."""
+    return (datetime, value - _EPOCH) if isinstance(value, datetime) and value.utcoffset() is not None else value
+
+
+def _paired_parts(value: Any, copy: Any) -> Iterable[tuple[object, object, object]] | None:
+    """Each part's name, the part and its copy. None unless both are containers of one kind and size."""
+    if isinstance(value, list | tuple | deque):
+        is_alike = isinstance(copy, list | tuple | deque) and isinstance(value, type(copy)) and len(value) == len(copy)
+        return zip(range(len(value)), value, copy, strict=True) if is_alike else None
+    are_dicts = isinstance(value, dict) and isinstance(copy, dict)
+    if not (are_dicts or (isinstance(value, set | frozenset) and isinstance(copy, set | frozenset))):
+        return None
+    if are_dicts and {str}.issuperset(map(type, value)) and list(value) == list(copy):
+        return zip(value, value.values(), copy.values(), strict=True)
+    keys, copied = ({_comparable(key): key for key in each} for each in (value, copy))
+    if keys.keys() != copied.keys():
+        return None
+    pairs = [(key, copied[comparable]) for comparable, key in keys.items()]
+    items = [(key, value[key], copy[other]) for key, other in pairs] if are_dicts else []
+    return [*((index, *pair) for index, pair in enumerate(pairs)), *items]
+
+
+def _differences_of_records(record: Any, copy: Any, path: Path) -> Iterator[Difference]:
+    kind = type(record)
+    fields = getattr(kind, "__dataclass_fields__", None) or kind.model_fields
+    copied = _attributes_of(copy)
+    for name, part in _attributes_of(record).items():
+        other = copied.get(name, _MISSING)
+        if type(part) is type(other) and type(part) in SCALARS and part == other:
+            continue
+        if name in fields or name in (getattr(record, "__pydantic_extra__", None) or ()):
+            yield from differences(part, other, (*path, name), name)
+        elif isinstance(getattr(kind, name, None), cached_property):
+            continue
+        elif other is _MISSING or (isinstance(part, _DATA) and part != other):
+            yield Difference("attribute", (*path, name), name)
+
+
+def _attributes_of(record: Any) -> dict[str, object]:
+    if hasattr(record, "__pydantic_private__"):
+        return {**vars(record), **(record.__pydantic_extra__ or {}), **(record.__pydantic_private__ or {})}
+    return {**getattr(record, "__dict__", {}), **{f.name: getattr(record, f.name) for f in dataclasses.fields(record)}}

@@ -1,0 +1,43 @@
+"""Warns once of each field of a prefix that a step does not see as it was stored."""
+
+from .._log import logger
+from .differences import Difference
+from .json_text import Path, name_of
+
+_MAX_FIELDS = 100
+"""Maximum fields that get each kind of warning. Stored names may be data, so they have no other limit."""
+
+
+class FieldWarnings:
+    def __init__(self) -> None:
+        self._warned: dict[str, set[object]] = {}
+        """Names of fields by the kind of warning. A whole path may have a new key of a dict each time."""
+
+    def warn_of_unknown(self, key: str, field: Path) -> None:
+        if self._is_first("unknown", field[-1]):
+            fix = "if you have renamed or removed it, declare a version and migrate"
+            logger.warning("the state of %r has the field %s, which its type lacks: %s", key, name_of(field), fix)
+
+    def warn_of_loss(self, key: str, field: Path) -> None:
+        if self._is_first("lost", field[-1]):
+            fix = "add the field to the type if it is still in use, or declare a version and migrate"
+            logger.warning("the state of %r loses the field %s, which its type lacks: %s", key, name_of(field), fix)
+
+    def warn_of_changing_default(self, key: str, field: Path) -> None:
+        if self._is_first("default", field[0]):
+            problem = "gets a new default in each step, until a step changes the state"
+            fix = "give it a constant default, and set it in a step"
+            logger.warning("in the state of %r, the field %s %s: %s", key, name_of(field), problem, fix)
+
+    def warn_of_difference(self, whole: str, difference: Difference) -> None:
+        """`whole` names the value that has the field."""
+        if self._is_first(difference.kind, difference.field):
+            subject = f"in {whole}, the field {name_of(difference.path)}" if difference.path else whole
+            logger.warning("%s %s", subject, difference.problem)
+
+    def _is_first(self, kind: str, field: object) -> bool:
+        warned = self._warned.setdefault(kind, set())
+        if field in warned or len(warned) >= _MAX_FIELDS:
+            return False
+        warned.add(field)
+        return True

@@ -1,0 +1,72 @@
+"""Converts between JSON trees and their texts, and describes a value that does not fit."""
+
+import json
+import math
+from collections.abc import Sequence
+from typing import Any, NoReturn
+
+from .converters import MisfitError
+
+Path = tuple[object, ...]
+
+_MAX_PATH_LENGTH = 100
+"""Maximum characters of a field's path in an error. The keys of a dict may be long."""
+
+dump_tree = json.JSONEncoder(ensure_ascii=False, check_circular=False, allow_nan=False, separators=(",", ":")).encode
+"""Raises ValueError for NaN and infinity. A tree has no cycle."""
+
+
+def _refuse_constant(_: str) -> NoReturn:
+    raise ValueError("JSON has no NaN and no infinity")
+
+
+parse_tree = json.JSONDecoder(parse_constant=_refuse_constant).decode
+"""Raises ValueError."""
+
+
+def parse_object(text: str) -> dict[str, Any]:
+    """Raises `MisfitError`."""
+    try:
+        tree = parse_tree(text)
+    except ValueError:
+        tree = None
+    if not isinstance(tree, dict):
+        raise MisfitError("is no JSON object")
+    return tree
+
+
+def text_of(tree: object) -> str:
+    """Raises `MisfitError`."""
+    try:
+        text = dump_tree(tree)
+        if not text.isascii():
+            text.encode()
+    except ValueError:
+        _check_scalars(tree)
+        raise MisfitError("has an integer with too many digits") from None
+    return text
+
+
+def _check_scalars(tree: object, path: Path = ()) -> None:
+    """Finds the value that has failed the encoding."""
+    if isinstance(tree, float) and not math.isfinite(tree):
+        raise MisfitError("is NaN or infinite, which JSON lacks", *path)
+    if isinstance(tree, str) and tree.encode(errors="replace").decode() != tree:
+        raise MisfitError("has a lone surrogate, which UTF-8 lacks", *path)
+    if isinstance(tree, dict | list):
+        for name, item in tree.items() if isinstance(tree, dict) else enumerate(tree):
+            _check_scalars(name, path)
+            _check_scalars(item, (*path, name))
+
+
+def name_of(path: Sequence[object]) -> str:
+    return repr(".".join(map(str, path))[:_MAX_PATH_LENGTH])
+
+
+def describe(error: MisfitError | RecursionError, whole: str | None = None) -> str:
+    """A clause such as "the field 'bids.0' is None, not Bid". `whole` names the value that has the field."""
+    if isinstance(error, RecursionError):
+        return f"{whole or 'it'} contains itself, or has too many levels"
+    if not error.path:
+        return f"{whole or 'it'} {error.problem}"
+    return f"the field {name_of(error.path)}{f' of {whole}' if whole else ''} {error.problem}"

@@ -1,0 +1,77 @@
+"""The version of a stored state, and its migration."""
+
+from collections.abc import Callable
+from typing import Any
+
+from .._arguments import check_optional_callable, check_type
+from .._errors import message_of
+from .._runtime.callbacks import is_async
+from .converters import AnyConverter, Encoding, MisfitError
+from .json_text import describe, dump_tree
+
+Migrate = Callable[[dict[str, Any], int], dict[str, Any]]
+
+VERSION_FIELD = "__hedgerow_version"
+_MAX_VERSION = 999_999_999
+_JSON = AnyConverter()
+
+
+class NewerStateError(ValueError):
+    """A newer release of the program has stored the state."""
+
+
+class StateVersions:
+    """Raises TypeError and ValueError for wrong options."""
+
+    def __init__(self, version: int = 1, migrate: Migrate | None = None) -> None:
+        check_type(int, version=version)
+        check_optional_callable(migrate=migrate)
+        if not 1 <= version <= _MAX_VERSION:
+            raise ValueError(f"version is {version}: pass 1 to {_MAX_VERSION}")
+        if migrate is None and version > 1:
+            raise ValueError(f"version {version} needs migrate: pass a function that converts the older states")
+        if migrate is not None and version == 1:
+            raise ValueError("migrate has no effect at version 1: pass version=2, or remove migrate")
+        if migrate is not None and is_async(migrate):
+            raise TypeError("migrate is an async function: pass a plain one, which only converts its argument")
+        self.version = version
+        self._migrate = migrate
+
+    def to_current(self, key: str, stored: dict[str, Any]) -> dict[str, Any]:
+        """Returns the fields of the current version, and may change `stored`. Raises ValueError."""
+        version = _version_of(stored.pop(VERSION_FIELD)) if VERSION_FIELD in stored else 1
+        if version == self.version:
+            return stored
+        if version > self.version or self._migrate is None:
+            problem = f"the state of {dump_tree(key)} has version {version}, but its owner's handler has version"
+            raise NewerStateError(f"{problem} {self.version}: roll out the service of version {version}")
+        failure = f"the state of {key!r} cannot be migrated from version {version}, since"
+        try:
+            migrated = self._migrate(stored, version)
+        except Exception as error:
+            raise ValueError(f"{failure} migrate has raised {message_of(error)}") from error
+        try:
+            if not isinstance(migrated, dict):
+                raise MisfitError(f"is {type(migrated).__name__}, not dict")
+            check_no_version_field(migrated)
+            fields: dict[str, Any] = _JSON.encode(migrated, Encoding())
+        except MisfitError as misfit:
+            fix = "return the state's JSON object, with only such values as json.loads returns"
+            raise ValueError(f"{failure} {describe(misfit, 'the result of migrate')}: {fix}") from None
+        return fields
+
+    def with_version(self, fields: dict[str, Any]) -> dict[str, Any]:
+        """The object to store."""
+        return fields if self.version == 1 else {VERSION_FIELD: self.version, **fields}
+
+
+def check_no_version_field(fields: dict[str, Any]) -> None:
+    if VERSION_FIELD in fields:
+        raise MisfitError("has a name that is reserved for the state's version", VERSION_FIELD)
+
+
+def _version_of(value: object) -> int:
+    """As on a node, 2.0 is 2, and any value but an integer above 1 is 1."""
+    if type(value) is float and value.is_integer():
+        value = int(value)
+    return value if type(value) is int and value > 1 else 1

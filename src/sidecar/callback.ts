@@ -48,6 +48,8 @@ interface Delivery {
   readonly deadline: number;
   /** Value of CALLERS_HEADER, for messages to the owner of a key. */
   readonly callers: string | undefined;
+  /** The step's time, in milliseconds since the epoch. It is a header, since a service may refuse new fields of the JSON. */
+  readonly stepTimeMs: number | undefined;
 }
 
 /** Maximum retries after a refused connection, in case the service is restarting. */
@@ -106,14 +108,21 @@ export class Callback {
   readonly runStep: StepRunner["run"] = async (request, context) => {
     const kind = request.data === null ? "alarm" : "step";
     const body = stepRequestJson(context.key, request);
-    const response = await this.#call(kind, body, context).catch((error: unknown) => {
-      const isRelayed = HedgerowError.is(error, "unavailable", "overloaded", "outcome_unknown");
-      throw isRelayed ? new RelayError(error) : error;
-    });
+    const response = await this.#call(kind, body, context, request.timeMs).catch(
+      (error: unknown) => {
+        const isRelayed = HedgerowError.is(error, "unavailable", "overloaded", "outcome_unknown");
+        throw isRelayed ? new RelayError(error) : error;
+      },
+    );
     return this.#warnIfThrows(() => stepOutcomeOf(response, request.state));
   };
 
-  async #call(kind: Delivery["kind"], data: Uint8Array, context: Context): Promise<Uint8Array> {
+  async #call(
+    kind: Delivery["kind"],
+    data: Uint8Array,
+    context: Context,
+    stepTimeMs?: number,
+  ): Promise<Uint8Array> {
     const { clock } = this.options.runtime;
     const deadline = clock.now() + context.timeoutMs;
     const callers = context.key === undefined ? undefined : currentCallersHeader();
@@ -123,7 +132,7 @@ export class Callback {
     try {
       return await this.#calls.run(operation, data.length, () => {
         hasStarted = true;
-        return this.#deliver({ kind, data, context, deadline, callers });
+        return this.#deliver({ kind, data, context, deadline, callers, stepTimeMs });
       });
     } catch (error) {
       const problem = `${this.options.concurrency} requests are open already`;
@@ -248,7 +257,8 @@ export class Callback {
     };
   }
 
-  async #headers({ kind, context, deadline, callers }: Delivery): Promise<Record<string, string>> {
+  async #headers(delivery: Delivery): Promise<Record<string, string>> {
+    const { kind, context, deadline, callers, stepTimeMs } = delivery;
     const { clock } = this.options.runtime;
     const { id, attempt, from, key, name = "" } = context;
     const { label, node, token: leaderToken } = await this.options.nodeHeaders();
@@ -269,6 +279,7 @@ export class Callback {
       }),
       "hedgerow-label": encodeURIComponent(label),
       "hedgerow-node": node,
+      ...(stepTimeMs !== undefined && { "hedgerow-step-time-ms": String(stepTimeMs) }),
       "hedgerow-timeout-ms": String(Math.max(1, Math.floor(deadline - clock.now()))),
       "hedgerow-timestamp": String(Math.floor(clock.wallMicros() / 1e6)),
       "hedgerow-token": token,

@@ -8,15 +8,20 @@ const FIELD_TYPES: Readonly<Record<string, string>> = {
   reply: "string",
   replyBase64: "string",
   alarmInMs: "number",
+  alarmAtMs: "number",
   cancelAlarm: "boolean",
   delete: "boolean",
 };
+
+/** A time in 1973. A smaller number is a time in seconds or a delay, and its alarm would fire at once. */
+const MIN_ALARM_AT_MS = 1e11;
 
 interface StepResponse {
   readonly state?: object | null;
   readonly reply?: string | null;
   readonly replyBase64?: string | null;
   readonly alarmInMs?: number | null;
+  readonly alarmAtMs?: number | null;
   readonly cancelAlarm?: boolean | null;
   readonly delete?: boolean | null;
 }
@@ -51,6 +56,7 @@ export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutc
       ? unlessTooDeep(() => changedState(text, stored), tooDeepError)
       : undefined,
     alarmInMs: response.alarmInMs ?? undefined,
+    alarmAtMs: alarmTimeOf(response),
     cancelAlarm: response.cancelAlarm ?? undefined,
     delete: response.delete ?? undefined,
   };
@@ -82,6 +88,14 @@ function responseOf(text: string): StepResponse {
       throw responseError(`has an invalid ${name}: give a JSON ${type}`);
   }
   return response;
+}
+
+function alarmTimeOf({ alarmAtMs, alarmInMs }: StepResponse): number | undefined {
+  if (typeof alarmAtMs !== "number") return undefined;
+  if (typeof alarmInMs === "number")
+    throw responseError("has alarmAtMs and alarmInMs: give one of them");
+  if (alarmAtMs >= MIN_ALARM_AT_MS) return alarmAtMs;
+  throw responseError(`has alarmAtMs ${alarmAtMs}: give milliseconds since 1970, or alarmInMs`);
 }
 
 function replyOf({ reply, replyBase64 }: StepResponse): Uint8Array {

@@ -43,10 +43,14 @@ test("any stored value becomes a handler's state, or fails the step", async () =
 });
 
 test("any response of a service becomes a valid change, or fails the step", async () => {
-  const response = JSON.stringify({ state: GAME, alarmInMs: 20_000, replyBase64: "YQ==" });
+  const responses = [{ alarmInMs: 20_000 }, { alarmAtMs: 1e12 }].map((alarm) =>
+    JSON.stringify({ state: GAME, ...alarm, replyBase64: "YQ==" }),
+  );
   const stored = { state: NO_ROW, alarm: NO_ROW, token: "1", checkedAt: 0 };
   const outcomes = await rounds(1_000, (prng) => {
-    const body = bytes(prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, response));
+    const body = bytes(
+      prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, prng.pick(responses)),
+    );
     return outcomeOf(
       () => keyChangeOf("games/7", stored, stepOutcomeOf(body, null), 0),
       (change) => {

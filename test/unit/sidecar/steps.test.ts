@@ -75,6 +75,8 @@ test.each([
   ['{"player":"o"}', 'has the field "player"'],
   ['{"state":[]}', "has an invalid state"],
   ['{"alarmInMs":"5"}', "has an invalid alarmInMs"],
+  ['{"alarmAtMs":1798772400}', "give milliseconds since 1970"],
+  ['{"alarmAtMs":1798772400000,"alarmInMs":5}', "has alarmAtMs and alarmInMs"],
   ['{"reply":"a","replyBase64":"YQ=="}', "give one of them"],
   ['{"delete":true,"state":{}}', "has delete and state"],
   ['{"replyBase64":"%"}', "has an invalid replyBase64"],

@@ -27,7 +27,7 @@ func nextTurn(_ context.Context, game *Game, step *hedgerow.Step) error {
 	return nil
 }
 
-// A turn ends with its player's move, or after 20 seconds. The node runs with --attach --shards 251 --state-prefix games/.
+// A turn ends with its player's move, or after 20 seconds. The node runs with --state-prefix games/.
 func ExampleKeyState() {
 	ctx := context.Background()
 	node, err := hedgerow.Attach(ctx, "http://127.0.0.1:9090", hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{

@@ -1,6 +1,6 @@
 """Charges an order once, unless it is canceled within 15 minutes.
 
-Needs `hedgerow serve --attach --shards 251 --state-prefix orders/`, and a payment service at port 3000.
+Needs a payment service at port 3000.
 """
 
 from dataclasses import dataclass

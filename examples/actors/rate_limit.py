@@ -1,7 +1,4 @@
-"""Limits each customer's calls over all pods. Before a call, send an empty message to `limits/CUSTOMER`.
-
-Needs `hedgerow serve --attach --shards 251 --state-prefix limits/`.
-"""
+"""Limits each customer's calls over all pods. Before a call, send an empty message to `limits/CUSTOMER`."""
 
 import time
 from dataclasses import dataclass

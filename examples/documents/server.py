@@ -3,7 +3,7 @@
 Any pod takes a request for any document, and sends it to the document's owner. The owner stores each edit before it
 replies, and the next owner replays the stored edits. So killing a pod loses no acknowledged edit.
 
-    hedgerow dev --attach --shards 251                # three nodes
+    hedgerow dev                                      # three nodes
     python server.py http://127.0.0.1:9090 3000       # a service beside a node, in a terminal of its own
     python server.py http://127.0.0.1:9091 3001
 

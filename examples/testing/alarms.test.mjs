@@ -23,7 +23,7 @@ test("a door closes after 20 seconds", async () => {
 });
 
 test("the closed door is stored", async () => {
-  const node = await startNode({ statePrefixes: ["doors/"] });
+  const node = await startNode();
   const service = await attach(node.address, { keyStates: { "doors/": doors } });
   onTestFinished(() => service.close().finally(node.stop));
   await service.sendToOwner("doors/1", "open");

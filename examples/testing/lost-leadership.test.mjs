@@ -4,7 +4,7 @@ import { startNode } from "hedgerow-client/testing";
 import { expect, onTestFinished, test } from "vitest";
 
 test("a service leads again after a loss", async () => {
-  const node = await startNode({ attach: true });
+  const node = await startNode();
   const service = await attach(node.address);
   onTestFinished(() => service.close().finally(node.stop));
   const currentTerm = () => new Promise((resolve) => service.whileLeader(resolve));

@@ -1,7 +1,5 @@
 """Tests an actor's alarm without waiting, offline and with a node. Run it with pytest."""
 
-import pytest
-
 import hedgerow
 from hedgerow.testing import Node, OfflineKey
 
@@ -26,7 +24,6 @@ def test_a_door_closes_after_20_seconds() -> None:
     assert door.state == {"open": False}
 
 
-@pytest.mark.hedgerow(state_prefixes=["doors/"])
 def test_the_closed_door_is_stored(hedgerow_node: Node) -> None:
     with hedgerow.attach(hedgerow_node.address, key_states={"doors/": doors}) as service:
         service.send_to_owner("doors/1", "open")

@@ -2,13 +2,10 @@
 
 import queue
 
-import pytest
-
 import hedgerow
 from hedgerow.testing import Node
 
 
-@pytest.mark.hedgerow(attach=True)
 def test_a_service_leads_again_after_a_loss(hedgerow_node: Node) -> None:
     terms: queue.Queue[hedgerow.Term] = queue.Queue()
     with hedgerow.attach(hedgerow_node.address) as service:

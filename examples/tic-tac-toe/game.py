@@ -1,7 +1,7 @@
 """Tic-tac-toe on a clock: each game is a key with a state and an alarm.
 
-    hedgerow dev --attach --shards 251 --state-prefix games/    # three nodes
-    python game.py http://127.0.0.1:9090 3000                   # in another terminal; open http://localhost:3000
+    hedgerow dev                                 # three nodes
+    python game.py http://127.0.0.1:9090 3000    # in another terminal; open http://localhost:3000
 
 Any pod serves any game: it sends each move to the game's owner, and relays each stored state to the browsers. Start a
 second pod with `python game.py http://127.0.0.1:9091 3001`, and kill the first in the middle of a turn. The game and

@@ -13,9 +13,12 @@ import { TestNodeProcess } from "./test-node-process.ts";
 const ATTACH_FLAGS = ["--attach", "--shards", "251"];
 
 export interface TestNodeOptions {
-  /** Whether a service can attach to the node, lead, and own the keys of 251 shards. Default false. */
+  /**
+   * true: the node runs with `--attach --shards 251`, as in production, and never gives a demo reply. A service can also
+   * attach without it. Default false.
+   */
   readonly attach?: boolean | undefined;
-  /** The state prefixes, for a service with `keyStates`, such as `["games/"]`. Implies `attach`. */
+  /** The only state prefixes that a service may use, such as `["games/"]`. Implies `attach`. Default: attaching adds any. */
   readonly statePrefixes?: readonly string[] | undefined;
   /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
   readonly flags?: readonly string[] | undefined;
@@ -36,7 +39,7 @@ export interface TestNode extends AsyncDisposable {
    * Takes the leadership from the attached service. When it resolves, the term's signal has aborted, and the store refuses
    * writes with its fence. The service soon leads again, under a new token.
    *
-   * Throws `not_supported` without the option `attach`, and `not_found` if no service leads or is about to.
+   * Throws `not_found` if no service leads or is about to. Without options and an attached service it throws `not_supported`.
    *
    * @example
    * const term = await new Promise<LeaderTerm>((resolve) => service.whileLeader(resolve));
@@ -142,7 +145,7 @@ function flagsOf(options: TestNodeOptions): string[] {
   for (const prefix of statePrefixes) checkText("startNode: a state prefix", prefix);
   const hasStates = statePrefixes.length > 0;
   if (hasStates && attach === false)
-    throw new TypeError("startNode: statePrefixes need an attached service: drop attach: false");
+    throw new TypeError("startNode: statePrefixes imply attach: drop attach: false");
   const stateFlags = statePrefixes.map((prefix) => `--state-prefix=${prefix}`);
   return [...(attach || hasStates ? ATTACH_FLAGS : []), ...stateFlags, ...flags];
 }

@@ -134,10 +134,10 @@ testInBrowser(
   "the docstring's commands start a game that refuses wrong moves, is won, and begins again",
   async () => {
     const folder = await temporaryFolder();
-    const [, flags = ""] = /hedgerow dev (.*?) +#/.exec(await Bun.file(GAME).text()) ?? [];
+    expect(await Bun.file(GAME).text()).toMatch(/hedgerow dev +#/);
     const port = freePortRange(6);
     const ports = ["--http-port", `${port}`, "--peer-port", `${port + 3}`];
-    startProcess(["dev", ...flags.split(" "), ...ports, "--lease", "60s"], folder);
+    startProcess(["dev", ...ports, "--lease", "60s"], folder);
     const service = await startService(
       folder,
       `http://127.0.0.1:${port}`,

@@ -35,7 +35,7 @@ func (n *Node) RevokeLock(name string) {
 // RevokeLeadership takes the leadership from the attached service. When it returns, the contexts of that term have ended,
 // and the store refuses writes with its fence. The service soon leads again, under a new token.
 //
-// The test fails without the option [Attach], and if no service leads or is about to. Any goroutine may call it.
+// The test fails if no service leads or is about to. Any goroutine may call it.
 func (n *Node) RevokeLeadership() {
 	n.t.Helper()
 	if _, err := n.post("revoke-leadership", ""); err != nil {

@@ -29,12 +29,13 @@ type Option func(*options)
 
 type options struct{ attachFlags, flags []string }
 
-// Attach lets a service attach to the node, lead, and own the keys of 251 shards.
+// Attach runs the node with --attach --shards 251, as in production, so it never gives a demo reply. A service can also
+// attach without this option.
 func Attach() Option {
 	return func(o *options) { o.attachFlags = []string{"--attach", "--shards", "251"} }
 }
 
-// StatePrefixes gives the keys under these prefixes a state and an alarm, for AttachConfig.KeyStates. It implies [Attach].
+// StatePrefixes names the only state prefixes that a service may use. It implies [Attach]. Without it, attaching adds any.
 func StatePrefixes(prefixes ...string) Option {
 	return func(o *options) {
 		Attach()(o)

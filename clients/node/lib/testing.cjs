@@ -851,7 +851,7 @@ function flagsOf(options) {
     checkText2("startNode: a state prefix", prefix);
   const hasStates = statePrefixes.length > 0;
   if (hasStates && attach === false)
-    throw new TypeError("startNode: statePrefixes need an attached service: drop attach: false");
+    throw new TypeError("startNode: statePrefixes imply attach: drop attach: false");
   const stateFlags = statePrefixes.map((prefix) => `--state-prefix=${prefix}`);
   return [...attach || hasStates ? ATTACH_FLAGS : [], ...stateFlags, ...flags];
 }

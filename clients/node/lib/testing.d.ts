@@ -44,9 +44,12 @@ interface OfflineKey<State extends object> {
 declare function offlineKey<State extends object, Node>(handlers: KeyState<State, Node>, options?: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>>): OfflineKey<State>;
 
 interface TestNodeOptions {
-    /** Whether a service can attach to the node, lead, and own the keys of 251 shards. Default false. */
+    /**
+     * true: the node runs with `--attach --shards 251`, as in production, and never gives a demo reply. A service can also
+     * attach without it. Default false.
+     */
     readonly attach?: boolean | undefined;
-    /** The state prefixes, for a service with `keyStates`, such as `["games/"]`. Implies `attach`. */
+    /** The only state prefixes that a service may use, such as `["games/"]`. Implies `attach`. Default: attaching adds any. */
     readonly statePrefixes?: readonly string[] | undefined;
     /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
     readonly flags?: readonly string[] | undefined;
@@ -66,7 +69,7 @@ interface TestNode extends AsyncDisposable {
      * Takes the leadership from the attached service. When it resolves, the term's signal has aborted, and the store refuses
      * writes with its fence. The service soon leads again, under a new token.
      *
-     * Throws `not_supported` without the option `attach`, and `not_found` if no service leads or is about to.
+     * Throws `not_found` if no service leads or is about to. Without options and an attached service it throws `not_supported`.
      *
      * @example
      * const term = await new Promise<LeaderTerm>((resolve) => service.whileLeader(resolve));

@@ -1,4 +1,4 @@
-// A game as a durable actor. Needs `hedgerow serve --attach --shards 251 --state-prefix games/`.
+// A game as a durable actor.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// The example of hedge's README, with ckit's observer and sharder. Needs `hedgerow serve --attach`.
+// The example of hedge's README, with ckit's observer and sharder.
 package main
 
 import (

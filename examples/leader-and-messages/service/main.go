@@ -1,4 +1,4 @@
-// Works and replies while it leads, and drops a cached value at a broadcast. Needs `hedgerow serve --attach`.
+// Works and replies while it leads, and drops a cached value at a broadcast.
 package main
 
 import (

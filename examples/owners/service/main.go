@@ -1,5 +1,4 @@
 // Counts each key's messages in its owner's memory, works on the leader, and has a cache that broadcasts clear.
-// Needs `hedgerow serve --attach --shards 251`.
 package main
 
 import (

@@ -35,7 +35,7 @@ func TestDoorClosesByItsAlarm(t *testing.T) {
 }
 
 func TestNodeRingsTheAlarm(t *testing.T) {
-	node := hedgerowtest.Start(t, hedgerowtest.StatePrefixes("doors/"))
+	node := hedgerowtest.Start(t)
 	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"doors/": doors}})
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestServiceLeadsAgainAfterALoss(t *testing.T) {
-	node := hedgerowtest.Start(t, hedgerowtest.Attach())
+	node := hedgerowtest.Start(t)
 	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{})
 	if err != nil {
 		t.Fatal(err)

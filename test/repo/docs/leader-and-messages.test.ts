@@ -3,7 +3,7 @@ import { connect } from "../../../src/client/index.ts";
 import type { Process } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { until } from "../../kit/wait.ts";
-import { serveFlags } from "./serve-flags.ts";
+import { otherNodesFlags } from "./serve-flags.ts";
 import { testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/leader-and-messages.md";
@@ -14,7 +14,7 @@ const text = (data: Uint8Array): string => new TextDecoder().decode(data);
 const hasWorked = ({ stdout }: Process): boolean => stdout === "removing expired sessions\n";
 
 testProgram(PAGE, "service", "one of two leads and replies, and then the other", async (page) => {
-  const { url } = await serve(page.folder, serveFlags(PAGE, "node", {}));
+  const { url } = await serve(page.folder, otherNodesFlags(PAGE));
   await using cluster = connect(url);
   const both = await Promise.all([page.start({ url }), page.start({ url })]);
   const first = await until("one leads", () => both.find(hasWorked), START_MS);

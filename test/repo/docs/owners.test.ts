@@ -3,7 +3,7 @@ import { attach, connect } from "../../../src/client/index.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { serveFlags } from "./serve-flags.ts";
+import { otherNodesFlags } from "./serve-flags.ts";
 import { type ProgramTest, testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/owners.md";
@@ -19,7 +19,7 @@ async function startRestartableNode(page: ProgramTest) {
     `127.0.0.1:${freePort()}`,
   ]);
 
-  const flags = [...serveFlags(PAGE, "node", {}), ...listeners];
+  const flags = [...otherNodesFlags(PAGE), ...listeners];
   const startNode = () => serve(page.folder, flags);
   return { node: await startNode(), startNode };
 }
@@ -46,7 +46,7 @@ async function dropEntry(cluster: ReturnType<typeof connect>, peer: string) {
 
 // On one node, since a change of the members may cause a needless gap, which clears the cache.
 testProgram(PAGE, "service", "drops an entry of its cache at a broadcast", async (page) => {
-  const { url, peer } = await serve(page.folder, serveFlags(PAGE, "node", {}));
+  const { url, peer } = await serve(page.folder, otherNodesFlags(PAGE));
   await page.start({ url });
   await using cluster = connect(url, { timeoutMs: START_MS });
   await cluster.sendToOwner("calls/0", ""); // waits for the service
@@ -110,7 +110,7 @@ for (const [language, reply, size] of [
   ["js", /`\$\{cache\.delete.*`/, "String(counters.size)"],
 ] as const) {
   const forgetsKeys = async (page: ProgramTest) => {
-    const { url, peer } = await serve(page.folder, serveFlags(PAGE, "node", {}));
+    const { url, peer } = await serve(page.folder, otherNodesFlags(PAGE));
     await page.start({ url, edit: (source) => source.replace(reply, size) });
     await using cluster = connect(url, { timeoutMs: START_MS });
     const countInMemory = async () => {
@@ -149,7 +149,7 @@ testProgram(
   "service",
   "if a sender gives up while its handler runs, the next count is not lost",
   async (page) => {
-    const { url } = await serve(page.folder, serveFlags(PAGE, "node", {}));
+    const { url } = await serve(page.folder, otherNodesFlags(PAGE));
     const pause = `if (_data.length > 0) {
       console.log("began");
       while ((await node.get("continue")).length === 0);

@@ -48,7 +48,7 @@ class Node:
         """Takes the leadership from the attached service. The service soon leads again, under a new token.
 
         When the call returns, the term's `lost` is set, and the store refuses writes with its fence. Raises
-        `not_supported` without `attach=True`, and `not_found` if no service leads or is about to.
+        `not_found` if no service leads or is about to, and `not_supported` without options and an attached service.
 
         The call blocks until the service has responded. With asyncio, call it by `asyncio.to_thread`.
         """
@@ -120,8 +120,10 @@ def start_node(
             node.client.put("greeting", "hello")
 
     Args:
-        attach: Whether a service can attach to the node, lead, and own the keys of 251 shards.
-        state_prefixes: The prefixes of a service's `key_states`, such as `["games/"]`. They imply `attach`.
+        attach: Whether the node runs with `--attach --shards 251`, as in production, and never gives a demo reply.
+            A service can also attach without it.
+        state_prefixes: The only state prefixes that a service may use, such as `["games/"]`. They imply `attach`.
+            Without them, attaching adds any.
         flags: Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`.
     """
     prefix_flags = [f"--state-prefix={prefix}" for prefix in texts_of("state_prefixes", state_prefixes)]

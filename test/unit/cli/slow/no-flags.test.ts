@@ -71,8 +71,14 @@ test("one service on one node of a plain dev leads and owns all keys, also after
   });
 });
 
-test("attaching to a plain test node adds a prefix, even one with keys", async () => {
-  await using service = await attach(await withKey(await testNode()), { keyStates });
+test("attaching to a plain test node adds a prefix with keys, and replaces only the demo's handlers that the service has", async () => {
+  await using service = await attach(await withKey(await testNode()), {
+    keyStates,
+    onBroadcast: () => "the service",
+  });
+  expect(await service.broadcast("a", CALL)).toMatchObject([
+    { data: new TextEncoder().encode("the service") },
+  ]);
   expect(textOf(await service.sendToOwner("counters/1", "", CALL))).toBe("6");
   expect(textOf(await service.send("a", CALL))).toContain("received the message [a]");
 });

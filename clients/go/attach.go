@@ -55,6 +55,8 @@ type AttachConfig struct {
 	// Makes a panic in OnSend, OnBroadcast or OnKey fail only its message, with [ErrHandlerFailed], and logs the stack. By
 	// default such a panic ends the process, since the handler may have left its memory half changed.
 	RecoverHandlers bool
+	// Serves the methods of these actors. The rules of KeyStates apply, and no two prefixes of both fields may overlap.
+	Actors Actors
 }
 
 // AttachedNode is a client whose process leads, owns keys and handles messages in the place of one node. It outlasts
@@ -62,7 +64,7 @@ type AttachConfig struct {
 //
 // Of the processes that are attached to one node, one can lead and one can own keys. The others stand by. A process is
 // a candidate for the leadership while it has OnSend or a [AttachedNode.WhileLeader] task. It is one for keys while it
-// has KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
+// has Actors, KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
 //
 // A panic in a task, or in the step of a [KeyState], is a failure, and is logged with its stack. A panic in an observer
 // ends the process, and so does one in a handler without [AttachConfig.RecoverHandlers].
@@ -113,7 +115,7 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	if err != nil {
 		return nil, err
 	}
-	states, failure := config.KeyStates.prepare(client.logger)
+	states, failure := newStateHandlers(config.KeyStates, config.Actors, client.logger)
 	if failure != nil {
 		client.Close()
 		return nil, failure

@@ -2,16 +2,11 @@ package hedgerow
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"maps"
 	"math"
-	"slices"
-	"strings"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
-	"hedgerow/internal/statejson"
 )
 
 const (
@@ -33,9 +28,11 @@ type AnyKeyState interface {
 	prepare(what string, logger *slog.Logger) (*stateHandler, *Error)
 }
 
-// KeyState has the handlers for the keys under one prefix. Each key has one state and one alarm, and one call of a
-// handler at a time: a step. A handler changes the state in place. The node stores the state and the alarm together,
-// before it replies. If the handler returns an error or panics, or if its context has ended, nothing changes.
+// KeyState has the handlers for the keys under one prefix, for messages of your own format. An [Actor] adds typed methods.
+//
+// Each key has one state and one alarm, and one call of a handler at a time: a step. A handler changes the state in
+// place. The node stores the state and the alarm together, before it replies. If the handler returns an error or panics,
+// or if its context has ended, nothing changes.
 //
 // T is a struct or a map, which encoding/json converts to an object of at most 64 KiB. Each step decodes it afresh.
 //
@@ -58,6 +55,11 @@ type KeyState[T any] struct {
 	AlarmTimeout time.Duration
 	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
 	MaxConcurrentAlarms int
+	// Version of T, from 1 to 999,999,999. Default: 1. Raise it when you rename or convert a field. A state of a later version
+	// never reaches the handlers: its step fails. Above 1, all nodes need release 0.7.0 or later.
+	Version int
+	// Converts the states of earlier versions. Required above version 1.
+	Migrate MigrateFunc
 }
 
 // stateHandler is a checked KeyState.
@@ -67,10 +69,17 @@ type stateHandler struct {
 	alarmTimeout time.Duration
 	// 0: the node's default.
 	maxAlarms uint32
-	run       func(context.Context, *pb.Delivery, *AttachedNode) (reply []byte, change *pb.StepChange, err error)
+	// 0: 1.
+	version uint32
+	run     func(context.Context, *pb.Delivery, *AttachedNode) (reply []byte, change *pb.StepChange, err error)
 }
 
 func (k KeyState[T]) prepare(what string, logger *slog.Logger) (*stateHandler, *Error) {
+	return k.prepareAs("the KeyState", what, logger)
+}
+
+// prepareAs is prepare, where noun names the handlers in the errors of steps.
+func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHandler, *Error) {
 	switch {
 	case k.OnMessage == nil:
 		return nil, usageError("%s has no OnMessage: add one", what)
@@ -83,86 +92,13 @@ func (k KeyState[T]) prepare(what string, logger *slog.Logger) (*stateHandler, *
 	case k.MaxConcurrentAlarms < 0 || k.MaxConcurrentAlarms > maxConcurrentAlarms:
 		return nil, usageError("%s.MaxConcurrentAlarms is %d: give 1 to %d", what, k.MaxConcurrentAlarms, maxConcurrentAlarms)
 	}
-	codec, err := statejson.New(k.Initial)
-	if err == nil {
-		err = checkStateSize(codec.Initial())
+	states, failure := newStateType(what, k.Initial, k.Version, k.Migrate)
+	if failure != nil {
+		return nil, failure
 	}
-	if err != nil {
-		return nil, usageError("%s.Initial %v", what, err)
-	}
-	runner := &stepRunner[T]{handlers: k, codec: codec, logger: logger, lostFields: map[string]bool{}}
-	return &stateHandler{handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms), run: runner.run}, nil
-}
-
-// checkStateSize returns an error that continues a sentence about the state.
-func checkStateSize(text string) error {
-	if len(text) <= maxStateBytes {
-		return nil
-	}
-	return fmt.Errorf("is %d bytes, the limit is %d: shorten its largest field, %q", len(text), maxStateBytes, statejson.LargestField(text))
-}
-
-// stateHandlers is the checked form of KeyStates.
-type stateHandlers map[string]*stateHandler
-
-func (states KeyStates) prepare(logger *slog.Logger) (stateHandlers, *Error) {
-	handlers, prefixes := stateHandlers{}, slices.Sorted(maps.Keys(states))
-	for i, prefix := range prefixes {
-		what := fmt.Sprintf("KeyStates[%q]", prefix)
-		switch {
-		case prefix == "":
-			return nil, usageError(`KeyStates: a prefix is empty: give one such as "games/"`)
-		case i > 0 && strings.HasPrefix(prefix, prefixes[i-1]):
-			return nil, usageError("KeyStates: the prefixes %q and %q overlap: let neither begin with the other", prefixes[i-1], prefix)
-		case states[prefix] == nil:
-			return nil, usageError("%s is nil: give a KeyState", what)
-		}
-		var failure *Error
-		if handlers[prefix], failure = states[prefix].prepare(what, logger); failure != nil {
-			return nil, failure
-		}
-	}
-	return handlers, nil
-}
-
-// declaration returns nil without handlers.
-func (handlers stateHandlers) declaration() *pb.StateHandlers {
-	if len(handlers) == 0 {
-		return nil
-	}
-	declared := &pb.StateHandlers{}
-	for _, prefix := range slices.Sorted(maps.Keys(handlers)) {
-		h := handlers[prefix]
-		timeoutMs := uint32((h.alarmTimeout + time.Millisecond - 1) / time.Millisecond)
-		declared.Handlers = append(declared.Handlers, &pb.StateHandler{
-			Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs, MaxConcurrentAlarms: h.maxAlarms,
-		})
-	}
-	return declared
-}
-
-// ignoredBy continues a sentence about an older node that has ignored a part of the declaration. Otherwise it returns "".
-func (handlers stateHandlers) ignoredBy(node *pb.AttachResponse) string {
-	for _, h := range handlers {
-		switch {
-		case !node.GetRunsSteps(): // it would pass the messages of these keys on without their states
-			return "cannot run the steps of KeyStates: update the node to release 0.6.0 or later"
-		case h.maxAlarms != 0 && !node.GetChecksStateVersions():
-			return "ignores MaxConcurrentAlarms: update the node to release 0.7.0 or later"
-		}
-	}
-	return ""
-}
-
-// run runs the step of a delivery.
-func (handlers stateHandlers) run(ctx context.Context, delivery *pb.Delivery, node *AttachedNode) ([]byte, *pb.StepChange, error) {
-	const problem = "this process has no %s for the state prefix %q: correct its KeyStates"
-	h := handlers[delivery.Step.Prefix]
-	if h == nil {
-		return nil, nil, fmt.Errorf(problem, "handlers", delivery.Step.Prefix)
-	}
-	if delivery.Step.IsAlarm && !h.handlesAlarm {
-		return nil, nil, fmt.Errorf(problem, "OnAlarm", delivery.Step.Prefix)
-	}
-	return h.run(ctx, delivery, node)
+	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, logger: logger, lostFields: map[string]bool{}}
+	return &stateHandler{
+		handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),
+		version: uint32(k.Version), run: runner.run,
+	}, nil
 }

@@ -12,12 +12,15 @@ import (
 // Maximum delay of an alarm: 50 years of 365 days. A time since 1970 that is given as a delay exceeds it.
 const maxAlarmDelay = 50 * 365 * 24 * 60 * time.Minute
 
-// Step is one call of a handler of a [KeyState]. Its methods take effect with the step's commit, and the last call counts
+// Step is one call of a handler of a [KeyState], or of an [Actor]'s method. Its methods take effect with the step's commit, and the last call counts
 // for the alarm. Any goroutine may call them until the handler returns. A later call has no effect, and is logged.
 type Step struct {
 	Key string
 	// Number of the attempt of this message or alarm, from 1.
 	Attempt int
+	// Start of the step by the node's clock, in UTC and whole milliseconds. In OnAlarm it is not before the alarm's time,
+	// unless a test fires the alarm early. Use it in place of time.Now, since an offline test can set it.
+	Time time.Time
 	// Time of the alarm that was pending when the step began. Zero if there was none, and in OnAlarm.
 	AlarmTime time.Time
 	// The node whose handler is called. nil for the offline key of a test.
@@ -25,12 +28,15 @@ type Step struct {
 	// W3C trace context. Empty if the message is not traced.
 	Traceparent, Tracestate string
 
-	logger       *slog.Logger
-	lacksOnAlarm bool
+	logger *slog.Logger
+	// Names the step's handlers in an error, if they have no OnAlarm. Otherwise it is empty.
+	lacksOnAlarm string
 
-	mu       sync.Mutex
-	action   stepAction
-	delay    time.Duration
+	mu     sync.Mutex
+	action stepAction
+	delay  time.Duration
+	// Zero if the alarm was set by a delay.
+	alarmAt  time.Time
 	hasEnded bool
 	// The first invalid call, which fails the step.
 	misuse *Error
@@ -50,16 +56,43 @@ const (
 //
 // The step fails if the KeyState has no OnAlarm, after [Step.Delete], and if the delay exceeds 50 years.
 func (s *Step) SetAlarm(delay time.Duration) {
-	s.record("SetAlarm", func() {
+	problem := ""
+	if delay > maxAlarmDelay {
+		problem = "the delay exceeds 50 years: give a delay, not a time"
+	}
+	s.setAlarm("SetAlarm", delay, time.Time{}, problem)
+}
+
+// SetAlarmAt is like [Step.SetAlarm], for a point in time. A past time is due at once. The time is rounded up to whole
+// milliseconds, so the alarm's [Step.Time] is not before it:
+//
+//	auction.Deadline = step.Time.Add(time.Hour)
+//	step.SetAlarmAt(auction.Deadline)
+//
+// The step also fails for the zero time.
+func (s *Step) SetAlarmAt(at time.Time) {
+	problem := ""
+	if at.IsZero() {
+		problem = "the time is zero: give a time, or call CancelAlarm"
+	} else if at.Sub(s.Time) > maxAlarmDelay {
+		problem = "the time is more than 50 years ahead: give an earlier one"
+	}
+	at = at.Add(time.Millisecond - 1).Truncate(time.Millisecond)
+	s.setAlarm("SetAlarmAt", at.Sub(s.Time), at, problem)
+}
+
+// setAlarm fails the step instead, if the method has found a problem in its argument.
+func (s *Step) setAlarm(method string, delay time.Duration, at time.Time, problem string) {
+	s.record(method, func() {
 		switch {
-		case s.lacksOnAlarm:
-			s.misuse = cmp.Or(s.misuse, usageError("SetAlarm: the KeyState has no OnAlarm: add one"))
+		case s.lacksOnAlarm != "":
+			s.misuse = cmp.Or(s.misuse, usageError("%s: %s has no OnAlarm: add one", method, s.lacksOnAlarm))
 		case s.action == deletesKey:
-			s.misuse = cmp.Or(s.misuse, usageError("SetAlarm: the step has deleted the key: drop one of the two calls"))
-		case delay > maxAlarmDelay:
-			s.misuse = cmp.Or(s.misuse, usageError("SetAlarm: the delay exceeds 50 years: give a delay, not a time"))
+			s.misuse = cmp.Or(s.misuse, usageError("%s: the step has deleted the key: drop one of the two calls", method))
+		case problem != "":
+			s.misuse = cmp.Or(s.misuse, usageError("%s: %s", method, problem))
 		default:
-			s.action, s.delay = setsAlarm, max(0, delay)
+			s.action, s.delay, s.alarmAt = setsAlarm, max(0, delay), at
 		}
 	})
 }
@@ -76,6 +109,14 @@ func (s *Step) CancelAlarm() {
 // Delete deletes the key's state and alarm. The next message begins with the initial state.
 func (s *Step) Delete() {
 	s.record("Delete", func() { s.action = deletesKey })
+}
+
+// startOf returns the time of a step. A node before release 0.7.0 gives none.
+func startOf(input *pb.StepInput) time.Time {
+	if input.TimeMs == nil {
+		return time.Now().Truncate(time.Millisecond).UTC()
+	}
+	return time.UnixMilli(int64(*input.TimeMs)).UTC()
 }
 
 // record applies the call of a method, unless the step has ended.
@@ -98,6 +139,10 @@ func (s *Step) end() (change *pb.StepChange, misuse *Error) {
 	if s.action == setsAlarm {
 		delayMs := float64(s.delay) / float64(time.Millisecond)
 		change.AlarmInMs = &delayMs
+		if !s.alarmAt.IsZero() {
+			atMs := float64(s.alarmAt.UnixMilli())
+			change.AlarmAtMs = &atMs
+		}
 	}
 	return change, s.misuse
 }

@@ -18,8 +18,10 @@ const maxLostFields = 100
 // stepRunner runs the steps of one KeyState. It keeps no state between steps.
 type stepRunner[T any] struct {
 	handlers KeyState[T]
-	codec    *statejson.Codec[T]
-	logger   *slog.Logger
+	// Names the handlers in errors.
+	noun   string
+	states *stateType[T]
+	logger *slog.Logger
 
 	mu sync.Mutex
 	// The lost fields that have had their warning.
@@ -34,13 +36,9 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 			reply, change, err = nil, nil, logPanic(r.logger.With("key", delivery.Key), "a step", value)
 		}
 	}()
-	stored := r.codec.Initial()
-	if delivery.Step.State != nil {
-		stored = *delivery.Step.State
-	}
-	loaded, err := r.codec.Load(stored)
-	if err != nil {
-		return nil, nil, fmt.Errorf("the stored state of %q %v", delivery.Key, err)
+	loaded, failure := r.states.load(delivery.Key, delivery.Step.State, "its owner's handler")
+	if failure != nil {
+		return nil, nil, errors.New(failure.Message)
 	}
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
@@ -49,7 +47,8 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 		return nil, nil, fmt.Errorf("the new state of %q %v", delivery.Key, err)
 	}
 	if change.State == nil && delivery.Step.State == nil && change.AlarmInMs != nil {
-		change.State = &stored // the node drops an alarm without a state
+		initial := r.states.initial
+		change.State = &initial // the node drops an alarm without a state
 	}
 	return reply, change, nil
 }
@@ -58,7 +57,10 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, node *AttachedNode, state *T) (reply []byte, _ *pb.StepChange, err error) {
 	step := &Step{
 		Key: delivery.Key, Attempt: int(delivery.Attempt), Node: node, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
-		logger: r.logger, lacksOnAlarm: r.handlers.OnAlarm == nil,
+		Time: startOf(delivery.Step), logger: r.logger,
+	}
+	if r.handlers.OnAlarm == nil {
+		step.lacksOnAlarm = r.noun
 	}
 	defer step.end() // also after a panic
 	if delivery.Step.IsAlarm {
@@ -87,6 +89,7 @@ func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loa
 	if change == nil {
 		return nil, err
 	}
+	change.Text = r.states.versions.Stamp(change.Text)
 	if err := checkStateSize(change.Text); err != nil {
 		return nil, err
 	}
@@ -110,8 +113,14 @@ func (r *stepRunner[T]) isFirstLoss(field string) bool {
 
 func init() { offline.Prepare = prepareOffline }
 
-func prepareOffline(keyState any) (offline.Run, error) {
-	handler, failure := keyState.(AnyKeyState).prepare("KeyState", slog.Default())
+func prepareOffline(handlers any) (offline.Run, error) {
+	var handler *stateHandler
+	var failure *Error
+	if actor, isActor := handlers.(AnyActorHandlers); isActor {
+		handler, failure = actor.prepareActor("ActorHandlers", slog.Default())
+	} else {
+		handler, failure = handlers.(AnyKeyState).prepare("KeyState", slog.Default())
+	}
 	if failure != nil {
 		return nil, failure
 	}

@@ -119,6 +119,8 @@ func (c *Client) followPrefix(ctx context.Context, w prefixWatch, receive func(B
 type watchStart struct {
 	fromID  *string
 	initial bool
+	// With initial: whether an absent or deleted key yields a deletion first.
+	absence bool
 }
 
 func (c *Client) watchKey(ctx context.Context, key string, start watchStart) iter.Seq2[Entry, error] {
@@ -150,9 +152,11 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, yi
 		if i := slices.IndexFunc(newest, isAppended); i >= 0 {
 			after = newest[i].ID
 		}
-		if start.initial && !last.Deleted && !yield(*last) {
+		if start.initial && (!last.Deleted || start.absence) && !yield(*last) {
 			return errLoopExited
 		}
+	} else if start.absence && !yield(Entry{Key: key, Deleted: true}) {
+		return errLoopExited
 	}
 	open := func(ctx context.Context, e *endpoint) responseStream[pb.WatchLogResponse] {
 		return e.watchLog(ctx, &pb.WatchLogRequest{Key: key, FromId: proto.String(cmp.Or(after, version)), Heartbeats: true})

@@ -1,4 +1,4 @@
-// Package hedgerowtest starts real Hedgerow nodes for tests, and runs the steps of a key without a node.
+// Package hedgerowtest starts real Hedgerow nodes for tests, and runs the steps of an actor or key without a node.
 //
 //	func TestExport(t *testing.T) {
 //		node := hedgerowtest.Start(t)

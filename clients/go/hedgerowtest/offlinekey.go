@@ -5,12 +5,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"hedgerow"
@@ -26,12 +27,14 @@ const (
 )
 
 // OfflineKey runs the steps of one key without a node. It uses the client's own code, so the state passes through JSON
-// between two steps. No time passes: the alarm rings only by [OfflineKey.RingAlarm]. It is safe for concurrent use.
+// between two steps. No time passes by itself, and the alarm fires only by [OfflineKey.RingAlarm]. It is safe for
+// concurrent use.
 type OfflineKey[T any] struct {
 	t            testing.TB
 	key          string
 	run          offline.Run
 	codec        *statejson.Codec[T]
+	versions     statejson.Versions
 	alarmTimeout time.Duration
 
 	mu sync.Mutex
@@ -39,42 +42,39 @@ type OfflineKey[T any] struct {
 	stored *string
 	// nil: the key has no alarm.
 	alarm *offlineAlarm
+	// The time of the next step.
+	now time.Time
+	// Whether the test has taken control of the time.
+	isTimeSet bool
 }
-
-type offlineAlarm struct {
-	delay    time.Duration
-	time     time.Time
-	attempts uint32
-}
-
-// OfflineOption configures an [OfflineKey].
-type OfflineOption func(*offlineOptions)
-
-type offlineOptions struct {
-	key   string
-	state any
-}
-
-// Key sets the value of Step.Key. The default is "offline".
-func Key(key string) OfflineOption { return func(o *offlineOptions) { o.key = key } }
-
-// State gives the key a stored state: a value of the state's type, or a json.RawMessage, such as the JSON of an older type.
-func State(state any) OfflineOption { return func(o *offlineOptions) { o.state = state } }
 
 // NewOfflineKey returns a key without an alarm, and by default without a state. The test fails if hedgerow.Attach would
 // refuse the handlers, or if the option [State] has another type.
 func NewOfflineKey[T any](t testing.TB, handlers hedgerow.KeyState[T], opts ...OfflineOption) *OfflineKey[T] {
 	t.Helper()
-	settings := offlineOptions{key: "offline"}
+	states := hedgerow.Actor[T]{Initial: handlers.Initial, Version: handlers.Version, Migrate: handlers.Migrate}
+	return newOfflineKey(t, handlers, states, handlers.AlarmTimeout, opts)
+}
+
+// newOfflineKey takes a KeyState or an ActorHandlers, with copies of its fields.
+func newOfflineKey[T any](t testing.TB, handlers any, states hedgerow.Actor[T], timeout time.Duration, opts []OfflineOption) *OfflineKey[T] {
+	t.Helper()
+	settings := offlineOptions{key: states.Prefix + "offline"}
 	for _, option := range opts {
 		option(&settings)
 	}
-	k := &OfflineKey[T]{t: t, key: settings.key, alarmTimeout: cmp.Or(handlers.AlarmTimeout, alarmTimeout)}
+	k := &OfflineKey[T]{
+		t: t, key: settings.key, alarmTimeout: cmp.Or(timeout, alarmTimeout), now: time.Now().Truncate(time.Millisecond),
+		versions: statejson.Versions{Current: states.Version, Migrate: states.Migrate},
+	}
+	if !settings.time.IsZero() {
+		k.SetTime(settings.time)
+	}
 	var err error
 	if k.run, err = offline.Prepare(handlers); err != nil {
 		t.Fatal(err)
 	}
-	if k.codec, err = statejson.New(handlers.Initial); err != nil {
+	if k.codec, err = statejson.New(states.Initial); err != nil {
 		t.Fatal(err)
 	}
 	if k.stored, err = k.encode(settings.state); err != nil {
@@ -92,7 +92,11 @@ func (k *OfflineKey[T]) encode(state any) (*string, error) {
 		return &text, nil
 	case T:
 		text, err := k.codec.Encode(&state)
-		return &text, err
+		if err != nil {
+			return nil, err
+		}
+		text = k.versions.Stamp(text)
+		return &text, nil
 	}
 	return nil, fmt.Errorf("has the type %T: give a %T or a json.RawMessage", state, *new(T))
 }
@@ -101,31 +105,44 @@ func (k *OfflineKey[T]) encode(state any) (*string, error) {
 func (k *OfflineKey[T]) Send(data []byte) ([]byte, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	input := &pb.StepInput{State: k.stored}
-	if k.alarm != nil {
-		input.AlarmTime = timestamppb.New(k.alarm.time)
-	}
-	return k.step(messageTimeout, &pb.Delivery{Data: bytes.Clone(data), Attempt: 1, Step: input})
+	return k.send(context.Background(), data)
 }
 
-// RingAlarm runs OnAlarm now. It returns hedgerow.ErrNotFound without an alarm. After hedgerow.ErrHandlerFailed the
-// alarm stays, and the next call is its next attempt.
+func (k *OfflineKey[T]) send(ctx context.Context, data []byte) ([]byte, error) {
+	input := &pb.StepInput{State: k.stored}
+	if k.alarm != nil {
+		input.AlarmTime = timestamppb.New(k.alarm.reported)
+	}
+	return k.step(ctx, messageTimeout, &pb.Delivery{Data: bytes.Clone(data), Attempt: 1, Step: input})
+}
+
+// RingAlarm advances the key's time to that of its alarm, if that is later, and runs OnAlarm. It returns
+// hedgerow.ErrNotFound without an alarm. After hedgerow.ErrHandlerFailed the alarm stays, and the next call is its
+// next attempt.
 func (k *OfflineKey[T]) RingAlarm() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.alarm == nil {
 		return &hedgerow.Error{Code: hedgerow.ErrNotFound, Message: fmt.Sprintf("%q has no alarm: send a message that sets one", k.key)}
 	}
+	return k.fireAlarm()
+}
+
+func (k *OfflineKey[T]) fireAlarm() error {
+	if k.alarm.time.After(k.now) {
+		k.now = k.alarm.time
+	}
 	k.alarm.attempts++
-	_, err := k.step(k.alarmTimeout, &pb.Delivery{Attempt: k.alarm.attempts, Step: &pb.StepInput{State: k.stored, IsAlarm: true}})
+	_, err := k.step(context.Background(), k.alarmTimeout, &pb.Delivery{Attempt: k.alarm.attempts, Step: &pb.StepInput{State: k.stored, IsAlarm: true}})
 	return err
 }
 
 // step runs a step, and commits its change as a node does.
-func (k *OfflineKey[T]) step(timeout time.Duration, delivery *pb.Delivery) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+func (k *OfflineKey[T]) step(ctx context.Context, timeout time.Duration, delivery *pb.Delivery) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	delivery.Kind, delivery.Key = pb.DeliveryKind_DELIVERY_KIND_KEY, k.key
+	delivery.Step.TimeMs = proto.Float64(float64(k.now.UnixMilli()))
 	result := k.run(ctx, delivery)
 	if rejection := result.Rejection; rejection != nil {
 		refusal := hedgerow.Rejection{Code: rejection.Code, Text: rejection.Text}
@@ -140,8 +157,7 @@ func (k *OfflineKey[T]) step(timeout time.Duration, delivery *pb.Delivery) ([]by
 	case change.Delete:
 		k.stored, k.alarm = nil, nil
 	case change.AlarmInMs != nil:
-		delay := time.Duration(math.Round(*change.AlarmInMs * float64(time.Millisecond)))
-		k.alarm = &offlineAlarm{delay: delay, time: time.Now().Add(delay)}
+		k.alarm = k.alarmOf(change)
 	case change.CancelAlarm || delivery.Step.IsAlarm:
 		k.alarm = nil
 	}
@@ -156,12 +172,29 @@ func (k *OfflineKey[T]) State() *T {
 	if stored == nil {
 		return nil
 	}
-	loaded, err := k.codec.Load(string(stored))
+	state, err := k.load(string(stored))
 	if err != nil {
-		k.t.Errorf("the stored state of %q %v", k.key, err)
+		k.t.Error(err)
 		return new(T)
 	}
-	return loaded.State
+	return state
+}
+
+// load has the errors of hedgerow.ActorHandle.State.
+func (k *OfflineKey[T]) load(stored string) (*T, error) {
+	var loaded statejson.Loaded[T]
+	text, err := k.versions.Upgrade(stored)
+	if err == nil {
+		loaded, err = k.codec.Load(text)
+	}
+	if err == nil {
+		return loaded.State, nil
+	}
+	failure := &hedgerow.Error{Code: hedgerow.ErrHandlerFailed, Message: fmt.Sprintf("the stored state of %q %v", k.key, err)}
+	if errors.As(err, new(*statejson.NewerError)) {
+		failure.Code = hedgerow.ErrNoHandler
+	}
+	return nil, failure
 }
 
 // JSON returns the stored state as a watcher of the key would get it, or nil if the key has none.
@@ -172,14 +205,4 @@ func (k *OfflineKey[T]) JSON() json.RawMessage {
 		return nil
 	}
 	return json.RawMessage(*k.stored)
-}
-
-// AlarmIn returns the delay with which the key's alarm was set. isSet is false if the key has no alarm.
-func (k *OfflineKey[T]) AlarmIn() (delay time.Duration, isSet bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.alarm == nil {
-		return 0, false
-	}
-	return k.alarm.delay, true
 }

@@ -10,5 +10,5 @@ import (
 // Run runs one step, and returns the result that a node would get.
 type Run func(context.Context, *pb.Delivery) *pb.DeliveryResult
 
-// Prepare checks a hedgerow.KeyState as Attach does. The package hedgerow sets this variable.
-var Prepare func(keyState any) (Run, error)
+// Prepare checks a hedgerow.KeyState or hedgerow.ActorHandlers as Attach does. The package hedgerow sets this variable.
+var Prepare func(handlers any) (Run, error)

@@ -44,6 +44,9 @@ func New[T any](initial T) (*Codec[T], error) {
 	if hasFields && len(fieldsOf(t).stored) == 0 && len(fieldsOf(t).unstored) > 0 {
 		return nil, errors.New("has only unexported fields, which JSON does not store: begin their names with a capital letter")
 	}
+	if hasFields && fieldsOf(t).typeOf(versionField) != nil {
+		return nil, errOwnVersion
+	}
 	text, err := c.Encode(&initial)
 	if err != nil {
 		return nil, err
@@ -81,15 +84,23 @@ func (c *Codec[T]) Initial() string { return c.initial }
 // Encode returns a state's JSON, which is an object. It fails if the state would not come back as it is.
 func (c *Codec[T]) Encode(state *T) (string, error) {
 	text, err := c.marshal(state)
-	// encoding/json replaces the invalid bytes of a string.
-	mayBeReplaced := strings.Contains(text, `\ufffd`) || strings.Contains(text, "\ufffd")
-	isTooDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxDecodedDepth && !json.Valid([]byte(text))
-	if err != nil || mayBeReplaced || isTooDeep || c.traits.hasAny || c.traits.hasUnstored {
+	if c.traits.needsSearch(text, err) {
 		if found := (search{}).find(reflect.ValueOf(state)); found != nil {
 			return "", found
 		}
 	}
+	if hasVersionField(text) {
+		return "", errOwnVersion
+	}
 	return text, err
+}
+
+// needsSearch reports whether a value with this result of its encoding may have a misfit.
+func (r traits) needsSearch(text string, err error) bool {
+	// encoding/json replaces the invalid bytes of a string.
+	mayBeReplaced := strings.Contains(text, `\ufffd`) || strings.Contains(text, "\ufffd")
+	isTooDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxDecodedDepth && !json.Valid([]byte(text))
+	return err != nil || mayBeReplaced || isTooDeep || r.hasAny || r.hasUnstored
 }
 
 // marshal is Encode without the search for misfits.
@@ -143,9 +154,9 @@ func omittedText(f field, state reflect.Value) string {
 }
 
 // decode is encoding/json's part of Load.
-func (c *Codec[T]) decode(text string) (*T, error) {
+func decode[T any](text string, of traits) (*T, error) {
 	state := new(T)
-	if !c.traits.hasAny {
+	if !of.hasAny {
 		return state, json.Unmarshal([]byte(text), state)
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
@@ -159,7 +170,7 @@ func (c *Codec[T]) decode(text string) (*T, error) {
 
 // checkDecodes fails for a state that no later step could load.
 func (c *Codec[T]) checkDecodes(text string) error {
-	if _, err := c.decode(text); err != nil {
+	if _, err := decode[T](text, c.traits); err != nil {
 		return fmt.Errorf("%s: let the type decode what it encodes", decodingProblem(err))
 	}
 	return nil
@@ -172,6 +183,9 @@ func decodingProblem(err error) string {
 	switch {
 	case errors.As(err, &wrongType):
 		kind, _, _ := strings.Cut(wrongType.Value, " ")
+		if wrongType.Field == "" {
+			return fmt.Sprintf("has a JSON %s, which does not fit the type %v", kind, wrongType.Type)
+		}
 		return fmt.Sprintf("has a JSON %s in the field %.*q, which does not fit the type %v", kind, maxPathLength, wrongType.Field, wrongType.Type)
 	case errors.As(err, &wrongTime):
 		return "has a time that is not in the form of RFC 3339"

@@ -6,6 +6,8 @@ import (
 	"reflect"
 )
 
+var errNoObject = errors.New("is no JSON object: " + storedFix)
+
 // Loaded is the state of one step.
 type Loaded[T any] struct {
 	// The step changes this value, which shares no memory with another state.
@@ -26,7 +28,7 @@ func (c *Codec[T]) Load(text string) (Loaded[T], error) {
 	}
 	stored := parseObject(text)
 	if stored == nil {
-		return Loaded[T]{}, errors.New("is no JSON object: " + storedFix)
+		return Loaded[T]{}, errNoObject
 	}
 	known, found := stored.bind(reflect.TypeFor[T]())
 	if found != nil {
@@ -43,7 +45,7 @@ func (c *Codec[T]) Load(text string) (Loaded[T], error) {
 }
 
 func (c *Codec[T]) loadKnown(text string) (Loaded[T], error) {
-	state, err := c.decode(text)
+	state, err := decode[T](text, c.traits)
 	if err != nil {
 		return Loaded[T]{}, fmt.Errorf("%s: %s", decodingProblem(err), storedFix)
 	}

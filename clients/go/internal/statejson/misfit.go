@@ -27,11 +27,13 @@ type misfit struct {
 	what, fix string
 }
 
-func (m *misfit) Error() string {
+func (m *misfit) Error() string { return m.problem() + ": " + m.fix }
+
+func (m *misfit) problem() string {
 	if m.path == "" {
-		return fmt.Sprintf("has %s: %s", strings.TrimSuffix(m.what, ","), m.fix)
+		return "has " + strings.TrimSuffix(m.what, ",")
 	}
-	return fmt.Sprintf("has %s in the field %.*q: %s", m.what, maxPathLength, m.path, m.fix)
+	return fmt.Sprintf("has %s in the field %.*q", m.what, maxPathLength, m.path)
 }
 
 // under moves a misfit into a field or element.
@@ -52,6 +54,8 @@ type search struct {
 	depth int
 	// Whether an interface holds the value, which then comes back as a map, slice, string, number or bool.
 	isInAny bool
+	// Whether such a value may come back as another type.
+	allowsTypesInAny bool
 }
 
 // find returns the first value that JSON would refuse, drop or change, or nil.
@@ -62,7 +66,7 @@ func (s search) find(v reflect.Value) *misfit {
 	if !v.IsValid() {
 		return nil
 	}
-	if s.isInAny && losesTypeInAny(v.Type()) {
+	if s.isInAny && !s.allowsTypesInAny && losesTypeInAny(v.Type()) {
 		return &misfit{what: fmt.Sprintf("a %v as any, which JSON would restore as another type,", v.Type()), fix: "declare its type"}
 	}
 	if hasEncoder(reflect.PointerTo(v.Type())) {

@@ -24,8 +24,16 @@ type node struct {
 
 // parseObject returns nil unless the text is a JSON object.
 func parseObject(text string) *node {
+	if value := parseValue([]byte(text)); value.isObject() {
+		return value
+	}
+	return nil
+}
+
+// parseValue returns nil unless the data is JSON.
+func parseValue(data []byte) *node {
 	var compact bytes.Buffer
-	if json.Compact(&compact, []byte(text)) != nil || compact.Bytes()[0] != '{' {
+	if json.Compact(&compact, data) != nil {
 		return nil
 	}
 	return parse(compact.String())
@@ -58,7 +66,10 @@ func parse(text string) *node {
 
 func scalarLength(text string) int {
 	if text[0] != '"' {
-		return strings.IndexAny(text, ",]}")
+		if end := strings.IndexAny(text, ",]}"); end >= 0 {
+			return end
+		}
+		return len(text)
 	}
 	end := 1
 	for ; text[end] != '"'; end++ {

@@ -3,6 +3,7 @@ package statejson
 import (
 	"encoding/json"
 	"math"
+	"math/big"
 	"reflect"
 	"strconv"
 	"strings"
@@ -26,6 +27,14 @@ func isRoundedByFloat(text string) bool {
 	return isUnsafeInteger(text) && strconv.FormatFloat(number, 'f', -1, 64) != text
 }
 
+// isChangedByFloat reports whether a JSON number is an unsafe integer, or has more digits than a float64 holds.
+func isChangedByFloat(text string) bool {
+	number, _ := strconv.ParseFloat(text, 64)
+	exact, isValid := new(big.Rat).SetString(text)
+	shortest, isFinite := new(big.Rat).SetString(strconv.FormatFloat(number, 'g', -1, 64))
+	return isUnsafeInteger(text) || !isValid || !isFinite || exact.Cmp(shortest) != 0
+}
+
 // restoreFloats follows a decoding with UseNumber. In each value of the type any it replaces the numbers by float64, as
 // Go programs expect, except for unsafe integers.
 func restoreFloats(v reflect.Value) {
@@ -35,7 +44,7 @@ func restoreFloats(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Interface:
 		if !v.IsNil() {
-			v.Set(reflect.ValueOf(withFloats(v.Interface())))
+			v.Set(reflect.ValueOf(withFloats(v.Interface(), isUnsafeInteger)))
 		}
 	case reflect.Pointer:
 		restoreFloats(v.Elem())
@@ -57,19 +66,20 @@ func restoreFloats(v reflect.Value) {
 	}
 }
 
-func withFloats(decoded any) any {
+// withFloats replaces each json.Number by a float64, unless staysExact accepts its text.
+func withFloats(decoded any, staysExact func(string) bool) any {
 	switch decoded := decoded.(type) {
 	case json.Number:
-		if number, err := decoded.Float64(); err == nil && !isUnsafeInteger(string(decoded)) {
+		if number, err := decoded.Float64(); err == nil && !staysExact(string(decoded)) {
 			return number
 		}
 	case []any:
 		for i, element := range decoded {
-			decoded[i] = withFloats(element)
+			decoded[i] = withFloats(element, staysExact)
 		}
 	case map[string]any:
 		for name, element := range decoded {
-			decoded[name] = withFloats(element)
+			decoded[name] = withFloats(element, staysExact)
 		}
 	}
 	return decoded

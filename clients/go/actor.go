@@ -1,0 +1,133 @@
+package hedgerow
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"hedgerow/internal/statejson"
+)
+
+// Actor declares a kind of durable actor: the keys under one prefix, each with a state of the type T and one alarm. It
+// has no code, so it also describes an actor that Python or Node serves:
+//
+//	var Counters = hedgerow.Actor[Counter]{Prefix: "counters/"}
+//
+//	const Add hedgerow.Method1[Counter, int, int] = "add"
+//
+//	total, err := Add.Call(ctx, Counters.At(cluster, "7"), 5)
+//
+// [Method1] describes the methods, and [ActorHandlers] implements them. [KeyState] has the rules for T and for steps. The
+// compiler matches methods and actors by T, so give each actor a type of its own.
+type Actor[T any] struct {
+	// The start of each key, such as "counters/". Required.
+	Prefix string
+	// The state of a key that has none, as in [KeyState.Initial].
+	Initial T
+	// Version of T, as in [KeyState.Version]. Default: 1.
+	Version int
+	// Converts the states of earlier versions, for steps, reads and watches. Required above version 1.
+	Migrate MigrateFunc
+}
+
+// ActorHandlers implements an [Actor], for [AttachConfig.Actors]:
+//
+//	var CounterHandlers = hedgerow.ActorHandlers[Counter]{
+//		Actor:   Counters,
+//		Methods: hedgerow.Methods[Counter]{Add.Handle((*Counter).add)},
+//	}
+//
+// Only the listed methods can be called. They may call other actors, also of their own kind, through
+// Counters.At(step.Node, id). That is no initialization cycle, since Counters and Add refer to no function.
+type ActorHandlers[T any] struct {
+	Actor[T]
+	// At least one, each with a name of its own.
+	Methods Methods[T]
+	// Handles the actor's alarm, like [KeyState.OnAlarm]. It is usually a method of the state, as in (*Auction).close.
+	OnAlarm func(state *T, ctx context.Context, step *Step) error
+	// Time after which the context of OnAlarm ends, and the attempt has failed. Default: 30 seconds.
+	AlarmTimeout time.Duration
+	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
+	MaxConcurrentAlarms int
+}
+
+// Actors lists the actors that a process serves.
+type Actors []AnyActorHandlers
+
+// AnyActorHandlers is an [ActorHandlers] with any type of state.
+type AnyActorHandlers interface {
+	prefix() string
+	// prepareActor checks the handlers, which what names in errors.
+	prepareActor(what string, logger *slog.Logger) (*stateHandler, *Error)
+}
+
+func (a Actor[T]) prefix() string { return a.Prefix }
+
+func (a Actor[T]) prefixError(what string) *Error {
+	if a.Prefix == "" {
+		return usageError(`%s.Prefix is empty: give one such as "games/"`, what)
+	}
+	return nil
+}
+
+func (h ActorHandlers[T]) prepareActor(what string, logger *slog.Logger) (*stateHandler, *Error) {
+	if failure := h.prefixError(what); failure != nil {
+		return nil, failure
+	}
+	methods, failure := newMethodTable(what, h.Methods)
+	if failure != nil {
+		return nil, failure
+	}
+	handlers := KeyState[T]{
+		Initial: h.Initial, Version: h.Version, Migrate: h.Migrate, OnMessage: methods.dispatch,
+		AlarmTimeout: h.AlarmTimeout, MaxConcurrentAlarms: h.MaxConcurrentAlarms,
+	}
+	if h.OnAlarm != nil {
+		handlers.OnAlarm = func(ctx context.Context, state *T, step *Step) error { return h.OnAlarm(state, ctx, step) }
+	}
+	return handlers.prepareAs("the actor", what, logger)
+}
+
+// methodTable is the checked form of Methods, by name.
+type methodTable[T any] map[string]MethodHandler[T]
+
+func newMethodTable[T any](what string, methods Methods[T]) (methodTable[T], *Error) {
+	if len(methods) == 0 {
+		return nil, usageError("%s has no Methods: add one", what)
+	}
+	table := methodTable[T]{}
+	for i, method := range methods {
+		switch _, isTaken := table[method.name]; {
+		case method.name == "":
+			return nil, usageError("%s.Methods[%d] has no name: call Handle on a constant with the method's name", what, i)
+		case isTaken:
+			return nil, usageError("%s has two methods %q: give each a name of its own", what, method.name)
+		case method.problem != nil:
+			return nil, usageError("%s: the method %q %v", what, method.name, method.problem)
+		}
+		table[method.name] = method
+	}
+	return table, nil
+}
+
+// dispatch is the OnMessage of an actor.
+func (t methodTable[T]) dispatch(ctx context.Context, state *T, data []byte, step *Step) ([]byte, error) {
+	name, args, err := statejson.ParseCall(data)
+	if err != nil {
+		return nil, Reject(invalidCallCode, fmt.Sprintf(`the message %v: send a call such as {"method":"name","args":[]}`, err))
+	}
+	method, found := t[name]
+	if !found {
+		names := strings.Join(slices.Sorted(maps.Keys(t)), ", ")
+		return nil, Reject(unknownMethodCode, fmt.Sprintf("%.100q has no method %.100q: call one of %s", step.Key, name, names))
+	}
+	if len(args) != method.args {
+		return nil, Reject(invalidCallCode, fmt.Sprintf("the call of %q has the wrong number of arguments: give %d, not %d", name, method.args, len(args)))
+	}
+	reply, err := method.run(ctx, state, step, args)
+	return []byte(reply), err
+}

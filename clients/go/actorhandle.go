@@ -1,0 +1,144 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"iter"
+)
+
+// AnyClient is a [*Client] or an [*AttachedNode], such as [Step.Node].
+type AnyClient interface {
+	// asClient returns nil for a nil pointer.
+	asClient() *Client
+}
+
+func (c *Client) asClient() *Client { return c }
+
+func (n *AttachedNode) asClient() *Client {
+	if n == nil {
+		return nil
+	}
+	return n.Client
+}
+
+// ActorHandle refers to one actor. Pass it to the Call of a method, such as [Method1.Call]. It holds no resources, and is
+// safe for concurrent use.
+type ActorHandle[T any] struct {
+	actor  Actor[T]
+	client *Client
+	key    string
+}
+
+// At returns the handle of the actor whose key is the prefix and the id. It makes no request, and the actor need not exist.
+func (a Actor[T]) At(client AnyClient, id string) ActorHandle[T] {
+	h := ActorHandle[T]{actor: a, key: a.Prefix + id}
+	if client != nil {
+		h.client = client.asClient()
+	}
+	return h
+}
+
+// Key returns the actor's key.
+func (h ActorHandle[T]) Key() string { return h.key }
+
+// Send sends a call in its JSON form, such as {"method":"bid","args":["ann",12]}, and returns the JSON of the result. It
+// serves a method that no constant can describe, such as one with five arguments.
+func (h ActorHandle[T]) Send(ctx context.Context, call []byte) (reply []byte, err error) {
+	if failure := h.check(); failure != nil {
+		return nil, failure
+	}
+	return h.client.SendToOwner(ctx, h.key, call)
+}
+
+// State reads the stored state, and needs no owner. An absent or deleted key has the initial state. The error is
+// [ErrNoHandler] for a state of a later version, and [ErrHandlerFailed] for one that does not fit T or whose migration fails.
+func (h ActorHandle[T]) State(ctx context.Context) (none T, _ error) {
+	states, failure := h.stateType()
+	if failure != nil {
+		return none, failure
+	}
+	entry, found, err := h.client.Get(ctx, h.key)
+	if err != nil {
+		return none, err
+	}
+	entry.Deleted = !found
+	return h.decode(states, entry)
+}
+
+// Watch yields the current state, as [ActorHandle.State] reads it, and then each new state:
+//
+//	for auction, err := range lot.Watch(ctx) { … }
+//
+// A loop that falls behind the stored history continues at the current state, so it may skip states. Otherwise it works
+// like [Client.WatchInitial]: an error is the last item, also after the end of ctx.
+func (h ActorHandle[T]) Watch(ctx context.Context) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		if err := h.follow(ctx, func(state T) bool { return yield(state, nil) }); err != errLoopExited {
+			var none T
+			yield(none, err)
+		}
+	}
+}
+
+func (h ActorHandle[T]) follow(ctx context.Context, yield func(T) bool) error {
+	states, failure := h.stateType()
+	if failure != nil {
+		return failure
+	}
+	var last *Entry
+	for restarts := 0; ; restarts++ {
+		for entry, err := range h.client.watchKey(ctx, h.key, watchStart{initial: true, absence: true}) {
+			if errors.Is(err, ErrExpired) {
+				break
+			} else if err != nil {
+				return err
+			}
+			if last != nil && (last.Deleted && entry.Deleted || last.Version == entry.Version) {
+				continue
+			}
+			last, restarts = &entry, 0
+			state, err := h.decode(states, entry)
+			if err != nil {
+				return err
+			}
+			if !yield(state) {
+				return errLoopExited
+			}
+		}
+		sleep(ctx, backoff(restarts, initialBackoff, maxBackoff)) // the next watch reports the end of ctx
+	}
+}
+
+// check fails for a handle that can reach no actor.
+func (h ActorHandle[T]) check() *Error {
+	if h.client == nil {
+		return usageError("the handle of %q has no client: give one to Actor.At; a step has a Node only at a real node", h.key)
+	}
+	return h.actor.prefixError("Actor")
+}
+
+func (h ActorHandle[T]) stateType() (*stateType[T], *Error) {
+	if failure := h.check(); failure != nil {
+		return nil, failure
+	}
+	return newStateType("Actor", h.actor.Initial, h.actor.Version, h.actor.Migrate)
+}
+
+// decode turns a panic of Migrate into an error, as a step does.
+func (h ActorHandle[T]) decode(states *stateType[T], entry Entry) (state T, err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			cause := logPanic(h.client.logger.With("key", h.key), "the conversion of a state", value)
+			err = newError(ErrHandlerFailed, nil, "the stored state of %q cannot be converted (%v): correct Migrate", h.key, cause)
+		}
+	}()
+	var stored *string
+	if !entry.Deleted {
+		stored = &entry.Value
+	}
+	loaded, failure := states.load(h.key, stored, "this process's Actor")
+	if failure != nil {
+		return state, failure
+	}
+	return *loaded.State, nil
+}

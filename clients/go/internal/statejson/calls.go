@@ -1,0 +1,56 @@
+package statejson
+
+import (
+	"errors"
+	"unicode/utf8"
+)
+
+// Raw is a valid JSON value that [Value.Decode] converts.
+type Raw struct{ node *node }
+
+// EncodeCall returns the message that calls a method, from the JSON of its arguments.
+func EncodeCall(method string, args []string) []byte {
+	return []byte(`{"method":` + quote(method) + `,"args":` + listOf(args) + "}")
+}
+
+// ParseCall returns the parts of a call. Its error continues a sentence about the message.
+func ParseCall(message []byte) (method string, args []Raw, err error) {
+	call := parseValid(message)
+	if !call.isObject() {
+		return "", nil, errors.New("is no JSON object in UTF-8")
+	}
+	name, list := call.member("method"), call.member("args")
+	switch {
+	case name == nil || name.text[0] != '"':
+		return "", nil, errors.New(`has no string in the field "method"`)
+	case list == nil:
+	case !list.isList():
+		return "", nil, errors.New(`has no list in the field "args"`)
+	default:
+		args = make([]Raw, len(list.elements))
+		for i, element := range list.elements {
+			args[i] = Raw{element}
+		}
+	}
+	return unquote(name.text), args, nil
+}
+
+// ParseReply reads an empty reply as null. Its error continues a sentence about the reply.
+func ParseReply(reply []byte) (Raw, error) {
+	if len(reply) == 0 {
+		return Raw{&node{text: "null"}}, nil
+	}
+	value := parseValid(reply)
+	if value == nil {
+		return Raw{}, errors.New("is no JSON in UTF-8")
+	}
+	return Raw{value}, nil
+}
+
+// parseValid returns nil unless the data is JSON in UTF-8.
+func parseValid(data []byte) *node {
+	if !utf8.Valid(data) {
+		return nil
+	}
+	return parseValue(data)
+}

@@ -1,0 +1,118 @@
+package statejson
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// versionField is the member at the top of a stored state that has its version. It is absent in version 1.
+const versionField = "__hedgerow_version"
+
+const versionStart = `{"` + versionField + `":`
+
+var errOwnVersion = errors.New("has the field " + versionField + ", which is reserved: rename the field, and declare a Version")
+
+// Versions converts between a stored state and the JSON of the current version, which lacks the version's field.
+type Versions struct {
+	// 0 is 1.
+	Current int
+	// Not nil above version 1.
+	Migrate func(state map[string]any, from int) (map[string]any, error)
+}
+
+// NewerError is the error of [Versions.Upgrade] for a state of a later version.
+type NewerError struct{ Stored, Current int }
+
+func (e *NewerError) Error() string {
+	return fmt.Sprintf("has version %d, but its type has version %d: update the type", e.Stored, e.Current)
+}
+
+// Stamp adds the version to a state's JSON.
+func (v Versions) Stamp(text string) string {
+	switch {
+	case v.Current <= 1:
+		return text
+	case text == "{}":
+		return versionStart + strconv.Itoa(v.Current) + "}"
+	}
+	return versionStart + strconv.Itoa(v.Current) + "," + text[1:]
+}
+
+// Upgrade returns a stored state as the JSON of the current version.
+func (v Versions) Upgrade(stored string) (string, error) {
+	text, version := splitVersion(stored)
+	switch current := max(v.Current, 1); {
+	case version == current:
+		return text, nil
+	case version > current:
+		return "", &NewerError{version, current}
+	}
+	if parseObject(text) == nil {
+		return "", errNoObject
+	}
+	migrated, err := v.migrate(text, version)
+	if err != nil {
+		return "", fmt.Errorf("cannot be migrated from version %d to %d (%v): correct Migrate, or %s", version, v.Current, err, storedFix)
+	}
+	return migrated, nil
+}
+
+func (v Versions) migrate(text string, from int) (string, error) {
+	var state map[string]any
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&state); err != nil {
+		return "", err
+	}
+	withFloats(state, isChangedByFloat)
+	delete(state, versionField) // its name may have had escapes
+	state, err := v.Migrate(state, from)
+	if err != nil {
+		return "", err
+	}
+	if state == nil {
+		return "", errors.New("Migrate has returned a nil map")
+	}
+	if _, found := state[versionField]; found {
+		return "", errors.New("Migrate has set the reserved field " + versionField)
+	}
+	return encode(state)
+}
+
+// splitVersion returns a stored state without the version's field. A version that is no integer above 1 is 1.
+func splitVersion(stored string) (text string, version int) {
+	if !strings.Contains(stored, versionField) {
+		return stored, 1
+	}
+	// The form of Stamp needs no tree.
+	if after, found := strings.CutPrefix(stored, versionStart); found && !strings.Contains(after, versionField) {
+		digits, rest, _ := strings.Cut(after, ",")
+		if version, err := strconv.Atoi(digits); err == nil && version > 1 && digits[0] > '0' && strings.HasPrefix(rest, `"`) {
+			return "{" + rest, version
+		}
+	}
+	object := parseObject(stored)
+	if object.member(versionField) == nil {
+		return stored, 1
+	}
+	var members []string
+	for _, member := range object.members {
+		if member.name != versionField {
+			members = append(members, member.withText(member.text))
+		}
+	}
+	number, err := strconv.ParseFloat(object.member(versionField).text, 64)
+	if err != nil || number != math.Trunc(number) || number < 1 {
+		return objectOf(members), 1
+	}
+	return objectOf(members), int(min(number, math.MaxInt32))
+}
+
+// hasVersionField takes an object without white space.
+func hasVersionField(text string) bool {
+	return strings.Contains(text, versionField) && parse(text).member(versionField) != nil
+}

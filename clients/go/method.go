@@ -1,0 +1,139 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"hedgerow/internal/statejson"
+)
+
+// Codes of the rejections with which an actor's owner refuses a call before its method runs.
+const (
+	unknownMethodCode = "hedgerow.unknown_method"
+	invalidCallCode   = "hedgerow.invalid_call"
+)
+
+// Callee is the target of a method's Call: an [ActorHandle], or a hedgerowtest.OfflineActor.
+type Callee[T any] interface {
+	Key() string
+	State(ctx context.Context) (T, error)
+	Send(ctx context.Context, call []byte) (reply []byte, err error)
+}
+
+// Methods has the implementations of an actor's methods. The method Handle of a [Method1] or its siblings makes one.
+type Methods[T any] []MethodHandler[T]
+
+// MethodHandler is the implementation of one method.
+type MethodHandler[T any] struct {
+	name string
+	args int
+	// Continues a sentence about the method, if it cannot be served.
+	problem error
+	// Takes exactly args arguments, and returns the JSON of the result.
+	run func(ctx context.Context, state *T, step *Step, args []statejson.Raw) (string, error)
+}
+
+// valueType is a statejson.Value of any type.
+type valueType interface{ Problem() error }
+
+// newMethodHandler checks the types of a method. invoke decodes the arguments, and calls the user's function.
+func newMethodHandler[T, R any](name string, isNil bool, invoke func(*T, context.Context, *Step, []statejson.Raw) (R, error), args ...valueType) MethodHandler[T] {
+	h, result := MethodHandler[T]{name: name, args: len(args)}, statejson.ValueOf[R]()
+	for i, each := range args {
+		if err := each.Problem(); err != nil && h.problem == nil {
+			h.problem = fmt.Errorf("cannot take argument %d, which %v", i+1, err)
+		}
+	}
+	if err := result.Problem(); err != nil {
+		h.problem = fmt.Errorf("cannot return its result, which %v", err)
+	}
+	if isNil {
+		h.problem = errors.New("has a nil function: give one to Handle")
+	}
+	h.run = func(ctx context.Context, state *T, step *Step, raw []statejson.Raw) (string, error) {
+		value, err := invoke(state, ctx, step, raw)
+		if err != nil {
+			return "", err
+		}
+		reply, err := result.Encode(value)
+		if err != nil {
+			return "", fmt.Errorf("the result of %q %v", name, err)
+		}
+		return reply, nil
+	}
+	return h
+}
+
+// callDecoder converts the arguments of one call. err is the rejection for the first one that does not fit.
+type callDecoder struct {
+	method string
+	args   []statejson.Raw
+	err    error
+}
+
+func decodeArgument[A any](d *callDecoder, i int, converter *statejson.Value[A]) A {
+	value, err := converter.Decode(d.args[i])
+	if err != nil && d.err == nil {
+		d.err = Reject(invalidCallCode, fmt.Sprintf("argument %d of %q %v: give a value of the type %v", i+1, d.method, err, converter.Type()))
+	}
+	return value
+}
+
+// argument is the JSON of a caller's argument, or the reason why it has none.
+type argument struct {
+	text string
+	err  error
+}
+
+func encodeArgument[A any](value A) argument {
+	text, err := statejson.ValueOf[A]().Encode(value)
+	return argument{text, err}
+}
+
+// noResult is the result of an action. Its JSON is null.
+type noResult = *struct{}
+
+// callAction sends a call, and returns its reply.
+func callAction[T any](ctx context.Context, actor Callee[T], method string, args ...argument) ([]byte, error) {
+	if actor == nil {
+		return nil, usageError("the actor of the call of %q is nil: give the result of Actor.At", method)
+	}
+	texts := make([]string, len(args))
+	for i, each := range args {
+		if texts[i] = each.text; each.err != nil {
+			return nil, usageError("argument %d of %q %v", i+1, method, each.err)
+		}
+	}
+	reply, err := actor.Send(ctx, statejson.EncodeCall(method, texts))
+	if err != nil {
+		switch refusal := asError(err).Rejection; refusal.Code {
+		case unknownMethodCode:
+			return nil, newError(ErrNoHandler, nil, "%s", refusal.Text)
+		case invalidCallCode:
+			return nil, usageError("%s", refusal.Text)
+		}
+	}
+	return reply, err
+}
+
+// callMethod sends a call, and converts its reply.
+func callMethod[R, T any](ctx context.Context, actor Callee[T], method string, args ...argument) (result R, err error) {
+	converter := statejson.ValueOf[R]()
+	if err := converter.Problem(); err != nil {
+		return result, usageError("the result of %q %v", method, err)
+	}
+	reply, err := callAction(ctx, actor, method, args...)
+	if err != nil {
+		return result, err
+	}
+	raw, err := statejson.ParseReply(reply)
+	if err == nil {
+		result, err = converter.Decode(raw)
+	}
+	if err != nil {
+		const problem = "the step of %q was stored, but the reply of %q %v: declare the result as the owner does"
+		return result, newError(ErrHandlerFailed, nil, problem, actor.Key(), method, err)
+	}
+	return result, nil
+}

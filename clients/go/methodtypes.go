@@ -1,0 +1,131 @@
+package hedgerow
+
+// Go has no variadic type parameters, so each number of arguments has a type of its own.
+
+import (
+	"context"
+
+	"hedgerow/internal/statejson"
+)
+
+// Method0 is like [Method1], with no argument.
+type Method0[T, R any] string
+
+// Call is like [Method1.Call].
+func (m Method0[T, R]) Call(ctx context.Context, actor Callee[T]) (R, error) {
+	return callMethod[R](ctx, actor, string(m))
+}
+
+// Handle is like [Method1.Handle].
+func (m Method0[T, R]) Handle(f func(*T, context.Context, *Step) (R, error)) MethodHandler[T] {
+	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, _ []statejson.Raw) (R, error) {
+		return f(state, ctx, step)
+	})
+}
+
+// Method1 names a method of the [Actor] with the state T. It has one argument of the type A, and a result of the type R.
+// Method0 to Method4 differ in the number of arguments, and [Action0] to [Action4] have no result. Declare each as a
+// constant, whose value is the name by which all languages call the method:
+//
+//	const Add hedgerow.Method1[Counter, int, int] = "add"
+//
+//	total, err := Add.Call(ctx, Counters.At(cluster, "7"), 5)
+//
+// Arguments and results convert like the fields of a [KeyState]. But null fits only a type that can be nil, and an
+// argument or result that is a nil slice or map travels as an empty one.
+type Method1[T, A, R any] string
+
+// Call runs the method as one step of the actor, at most once, and returns the result after the step's commit. In a
+// method, pass its context on. The errors are those of [Client.SendToOwner], and:
+//
+//   - [ErrRejected] if the method returns [Reject].
+//   - [ErrNoHandler] if the owner has no such method, and [ErrInvalidArgument] if it cannot take the arguments.
+//   - [ErrHandlerFailed] if the method fails, and then nothing is stored. The same code with the words "was stored" means
+//     that the reply does not fit R.
+func (m Method1[T, A, R]) Call(ctx context.Context, actor Callee[T], a A) (R, error) {
+	return callMethod[R](ctx, actor, string(m), encodeArgument(a))
+}
+
+// Handle returns the method's implementation, for [ActorHandlers.Methods]. f is usually a method of the state:
+//
+//	func (c *Counter) add(ctx context.Context, step *hedgerow.Step, amount int) (int, error)
+//
+//	Add.Handle((*Counter).add)
+//
+// f changes the state in place. If it returns an error or panics, or if JSON cannot hold its result, nothing changes.
+func (m Method1[T, A, R]) Handle(f func(*T, context.Context, *Step, A) (R, error)) MethodHandler[T] {
+	toA := statejson.ValueOf[A]()
+	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
+		call := callDecoder{method: string(m), args: args}
+		a := decodeArgument(&call, 0, toA)
+		if call.err != nil {
+			return none, call.err
+		}
+		return f(state, ctx, step, a)
+	}, toA)
+}
+
+// Method2 is like [Method1], with two arguments.
+//
+//	const Bid hedgerow.Method2[Auction, string, int, int] = "bid"
+type Method2[T, A, B, R any] string
+
+// Call is like [Method1.Call].
+func (m Method2[T, A, B, R]) Call(ctx context.Context, actor Callee[T], a A, b B) (R, error) {
+	return callMethod[R](ctx, actor, string(m), encodeArgument(a), encodeArgument(b))
+}
+
+// Handle is like [Method1.Handle].
+func (m Method2[T, A, B, R]) Handle(f func(*T, context.Context, *Step, A, B) (R, error)) MethodHandler[T] {
+	toA, toB := statejson.ValueOf[A](), statejson.ValueOf[B]()
+	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
+		call := callDecoder{method: string(m), args: args}
+		a, b := decodeArgument(&call, 0, toA), decodeArgument(&call, 1, toB)
+		if call.err != nil {
+			return none, call.err
+		}
+		return f(state, ctx, step, a, b)
+	}, toA, toB)
+}
+
+// Method3 is like [Method1], with three arguments.
+type Method3[T, A, B, C, R any] string
+
+// Call is like [Method1.Call].
+func (m Method3[T, A, B, C, R]) Call(ctx context.Context, actor Callee[T], a A, b B, c C) (R, error) {
+	return callMethod[R](ctx, actor, string(m), encodeArgument(a), encodeArgument(b), encodeArgument(c))
+}
+
+// Handle is like [Method1.Handle].
+func (m Method3[T, A, B, C, R]) Handle(f func(*T, context.Context, *Step, A, B, C) (R, error)) MethodHandler[T] {
+	toA, toB, toC := statejson.ValueOf[A](), statejson.ValueOf[B](), statejson.ValueOf[C]()
+	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
+		call := callDecoder{method: string(m), args: args}
+		a, b, c := decodeArgument(&call, 0, toA), decodeArgument(&call, 1, toB), decodeArgument(&call, 2, toC)
+		if call.err != nil {
+			return none, call.err
+		}
+		return f(state, ctx, step, a, b, c)
+	}, toA, toB, toC)
+}
+
+// Method4 is like [Method1], with four arguments.
+type Method4[T, A, B, C, D, R any] string
+
+// Call is like [Method1.Call].
+func (m Method4[T, A, B, C, D, R]) Call(ctx context.Context, actor Callee[T], a A, b B, c C, d D) (R, error) {
+	return callMethod[R](ctx, actor, string(m), encodeArgument(a), encodeArgument(b), encodeArgument(c), encodeArgument(d))
+}
+
+// Handle is like [Method1.Handle].
+func (m Method4[T, A, B, C, D, R]) Handle(f func(*T, context.Context, *Step, A, B, C, D) (R, error)) MethodHandler[T] {
+	toA, toB, toC, toD := statejson.ValueOf[A](), statejson.ValueOf[B](), statejson.ValueOf[C](), statejson.ValueOf[D]()
+	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
+		call := callDecoder{method: string(m), args: args}
+		a, b, c, d := decodeArgument(&call, 0, toA), decodeArgument(&call, 1, toB), decodeArgument(&call, 2, toC), decodeArgument(&call, 3, toD)
+		if call.err != nil {
+			return none, call.err
+		}
+		return f(state, ctx, step, a, b, c, d)
+	}, toA, toB, toC, toD)
+}

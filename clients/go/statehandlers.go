@@ -1,0 +1,103 @@
+package hedgerow
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// stateHandlers is the checked form of KeyStates and Actors, by prefix.
+type stateHandlers map[string]*stateHandler
+
+// newStateHandlers checks the KeyStates and Actors of a process.
+func newStateHandlers(states KeyStates, actors Actors, logger *slog.Logger) (stateHandlers, *Error) {
+	handlers, prefixes := stateHandlers{}, slices.Sorted(maps.Keys(states))
+	var failure *Error
+	for _, prefix := range prefixes {
+		what := fmt.Sprintf("KeyStates[%q]", prefix)
+		switch {
+		case prefix == "":
+			return nil, usageError(`KeyStates: a prefix is empty: give one such as "games/"`)
+		case states[prefix] == nil:
+			return nil, usageError("%s is nil: give a KeyState", what)
+		}
+		if handlers[prefix], failure = states[prefix].prepare(what, logger); failure != nil {
+			return nil, failure
+		}
+	}
+	if failure := overlapError("KeyStates", prefixes); failure != nil {
+		return nil, failure
+	}
+	for i, actor := range actors {
+		what := fmt.Sprintf("Actors[%d]", i)
+		if actor == nil {
+			return nil, usageError("%s is nil: give an ActorHandlers", what)
+		}
+		if handlers[actor.prefix()], failure = actor.prepareActor(what, logger); failure != nil {
+			return nil, failure
+		}
+		prefixes = append(prefixes, actor.prefix())
+	}
+	return handlers, overlapError("Actors", prefixes)
+}
+
+// overlapError is nil unless a prefix begins with another one. It sorts the prefixes.
+func overlapError(what string, prefixes []string) *Error {
+	slices.Sort(prefixes)
+	for i := 1; i < len(prefixes); i++ {
+		if strings.HasPrefix(prefixes[i], prefixes[i-1]) {
+			return usageError("%s: the prefixes %q and %q overlap: let neither begin with the other", what, prefixes[i-1], prefixes[i])
+		}
+	}
+	return nil
+}
+
+// declaration returns nil without handlers.
+func (handlers stateHandlers) declaration() *pb.StateHandlers {
+	if len(handlers) == 0 {
+		return nil
+	}
+	declared := &pb.StateHandlers{}
+	for _, prefix := range slices.Sorted(maps.Keys(handlers)) {
+		h := handlers[prefix]
+		timeoutMs := uint32((h.alarmTimeout + time.Millisecond - 1) / time.Millisecond)
+		declared.Handlers = append(declared.Handlers, &pb.StateHandler{
+			Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs, MaxConcurrentAlarms: h.maxAlarms, Version: h.version,
+		})
+	}
+	return declared
+}
+
+// ignoredBy continues a sentence about an older node that has ignored a part of the declaration. Otherwise it returns "".
+func (handlers stateHandlers) ignoredBy(node *pb.AttachResponse) string {
+	for _, h := range handlers {
+		switch {
+		case !node.GetRunsSteps(): // it would pass the messages of these keys on without their states
+			return "cannot run the steps of KeyStates: update the node to release 0.6.0 or later"
+		case h.version > 1 && !node.GetChecksStateVersions():
+			return "ignores the Version of a state: update the node to release 0.7.0 or later"
+		case h.maxAlarms != 0 && !node.GetChecksStateVersions():
+			return "ignores MaxConcurrentAlarms: update the node to release 0.7.0 or later"
+		}
+	}
+	return ""
+}
+
+// run runs the step of a delivery.
+func (handlers stateHandlers) run(ctx context.Context, delivery *pb.Delivery, node *AttachedNode) ([]byte, *pb.StepChange, error) {
+	const problem = "this process has no %s for the state prefix %q: correct its KeyStates or Actors"
+	h := handlers[delivery.Step.Prefix]
+	if h == nil {
+		return nil, nil, fmt.Errorf(problem, "handlers", delivery.Step.Prefix)
+	}
+	if delivery.Step.IsAlarm && !h.handlesAlarm {
+		return nil, nil, fmt.Errorf(problem, "OnAlarm", delivery.Step.Prefix)
+	}
+	return h.run(ctx, delivery, node)
+}

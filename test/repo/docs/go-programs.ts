@@ -13,6 +13,8 @@ const MODULE = `module example.com/manual
 go 1.24.0
 
 replace hedgerow => ${JSON.stringify(join(ROOT, "clients/go"))}
+
+replace examples => ${JSON.stringify(join(ROOT, "examples"))}
 `;
 
 /** String literals with a port of the manual. A built program gets the test's ports from its environment. */

@@ -222,6 +222,55 @@ interface ListPage {
     readonly nextPageToken: string | null;
 }
 
+/** The names of an actor's handle, and those that JavaScript gives a meaning. No method can have them. */
+type ReservedMethodName = "key" | "state" | "watch" | "with" | "then" | "toJSON" | "onAlarm" | "constructor" | "toString" | "valueOf" | "__proto__";
+/** The part of an actor that its callers need. */
+interface CallableActor<State extends object = object, Methods = unknown> {
+    readonly prefix: string;
+    readonly initial: State;
+    readonly methods: Methods;
+}
+/**
+ * The methods of an actor, as its callers see them. A call resolves once its step is stored. It throws `rejected` if the
+ * method throws `Rejected`, `invalid_argument` for a wrong argument, `no_handler` if the owner lacks the method, and
+ * the errors of `sendToOwner`. The type of the result is not checked at run time.
+ */
+type ActorCalls<Methods> = {
+    readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
+};
+/** One actor, as `cluster.actor` returns it. It holds no resources. */
+type ActorHandle<State, Methods> = ActorCalls<Methods> & ActorKey<State, Methods>;
+/** The members that each actor's handle has beside its methods. */
+interface ActorKey<State, Methods> {
+    /** The actor's prefix and id. */
+    readonly key: string;
+    /**
+     * Returns the actor's methods with a timeout or a signal for each call.
+     *
+     * @example
+     * await cluster.actor(Counter, "7").with({ timeoutMs: 2_000 }).add(1);
+     */
+    with(options: CallOptions): ActorCalls<Methods>;
+    /**
+     * Reads the stored state without a step; the initial state if the key is absent or deleted. Throws `no_handler` for a
+     * state of a newer version, `handler_failed` for one that does not fit, and the errors of `getEntry`.
+     *
+     * @example
+     * const { count } = await cluster.actor(Counter, "7").state();
+     */
+    state(options?: CallOptions): Promise<State>;
+    /**
+     * Yields the current state, then each change. A slow loop may skip states. The watch ends when `signal` aborts. Throws
+     * the errors of `state` and of a key's watch, but never `expired`: it continues with the current state.
+     *
+     * @example
+     * for await (const { count } of cluster.actor(Counter, "7").watch()) console.log(count);
+     */
+    watch(options?: {
+        readonly signal?: AbortSignal | undefined;
+    }): AsyncIterableIterator<State>;
+}
+
 interface Lock {
     readonly name: string;
     /**
@@ -1284,6 +1333,14 @@ interface Cluster extends AsyncDisposable {
      */
     sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
     /**
+     * Returns the handle of the actor with this id: its methods, its state and a watch. Needs no I/O. The calls go to the
+     * key's owner, which has the declaration in its option `actors`. Throws `invalid_argument` and `too_large`.
+     *
+     * @example
+     * const count = await cluster.actor(Counter, "7").add(1);
+     */
+    actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
+    /**
      * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
      * order. A member that stops before the message reaches it has no reply.
      *
@@ -1662,6 +1719,45 @@ declare function textOf(data: Bytes): string;
  */
 declare function jsonOf<T = unknown>(data: Bytes): T;
 
+/** The part of a [Standard Schema](https://standardschema.dev) that actors use. zod, valibot and ArkType have it. */
+interface ParameterSchema<Input = unknown, Output = Input> {
+    readonly "~standard": {
+        readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
+        readonly types?: {
+            readonly input: Input;
+            readonly output: Output;
+        } | undefined;
+    };
+}
+type SchemaResult<Output> = {
+    readonly value: Output;
+    readonly issues?: undefined;
+} | {
+    readonly issues: readonly SchemaIssue[];
+};
+interface SchemaIssue {
+    readonly message: string;
+    readonly path?: readonly (PropertyKey | {
+        readonly key: PropertyKey;
+    })[] | undefined;
+}
+/** The type of one parameter of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
+type ActorParameter = StringConstructor | NumberConstructor | BooleanConstructor | ParameterSchema;
+/** The type of an argument before (`input`) or after (`output`) its check. */
+type ArgumentOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema ? NonNullable<Parameter["~standard"]["types"]>[Side] : Parameter extends StringConstructor ? string : Parameter extends NumberConstructor ? number : boolean;
+/** The arguments that a method gets. */
+type MethodArguments<Parameters extends readonly unknown[]> = {
+    -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "output">;
+};
+/** The arguments that a caller gives. It may omit the last ones, if their schemas accept undefined. */
+type CallArguments<Parameters extends readonly unknown[]> = Parameters extends readonly [
+    ...infer Before,
+    infer Last
+] ? undefined extends ArgumentOf<Last, "input"> ? CallArguments<Before> | Inputs<Parameters> : Inputs<Parameters> : Inputs<Parameters>;
+type Inputs<Parameters extends readonly unknown[]> = {
+    -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "input">;
+};
+
 /** The handlers of states, by the prefix of their keys. */
 type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Node>>>;
 /**
@@ -1679,6 +1775,24 @@ interface KeyState<State extends object, Node = ClusterMember> {
     readonly alarmTimeoutMs?: number | undefined;
     /** Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192. */
     readonly maxConcurrentAlarms?: number | undefined;
+    /**
+     * Version of the state's type, up to 999,999,999. Raise it when you rename, remove or change a field. Code of an older
+     * version never gets a state of this one. Above 1 it needs `migrate`, and nodes of 0.7.0 or later. Default 1.
+     */
+    readonly version?: number | undefined;
+    /**
+     * Turns a stored state of the older version `from` into one of `version`, in one call. It must have no other effect, since
+     * reads and watches call it too. The result is stored with the next change. Fields that it lacks get their initial values.
+     *
+     * @example
+     * keyState({
+     *   initial: { takings: 0 },
+     *   version: 2,
+     *   migrate: ({ revenue, ...others }) => ({ ...others, takings: revenue }),
+     *   onMessage: (show) => String(show.takings),
+     * });
+     */
+    readonly migrate?: ((json: Record<string, any>, from: number) => object) | undefined;
 }
 /**
  * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
@@ -1690,6 +1804,8 @@ interface KeyStep<Node = ClusterMember> {
     readonly attempt: number;
     /** Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. */
     readonly signal: AbortSignal;
+    /** Start of the step by the node's clock. In `onAlarm` it is not before the alarm's time. Tests can set it. */
+    readonly time: Date;
     /** Time of the alarm that was pending when the step began; null if there was none, and in `onAlarm`. */
     readonly alarmTime: Date | null;
     /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
@@ -1701,6 +1817,14 @@ interface KeyStep<Node = ClusterMember> {
      * step.setAlarm(20_000);
      */
     setAlarm(delayMs: number): void;
+    /**
+     * Calls `onAlarm` at `time`, in place of a pending alarm; at once if the time has passed. Throws `invalid_argument`
+     * without `onAlarm`, for an invalid Date, and for one over 50 years ahead.
+     *
+     * @example
+     * step.setAlarmAt(new Date("2030-01-01T00:00:00Z"));
+     */
+    setAlarmAt(time: Date): void;
     /**
      * Removes the key's alarm.
      *
@@ -1716,6 +1840,112 @@ interface KeyStep<Node = ClusterMember> {
      */
     delete(): void;
 }
+
+/**
+ * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
+ * state before it checks the calls of `method`.
+ */
+type ActorMethod<State, Parameters extends readonly ActorParameter[], Result> = {
+    (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
+    readonly parameters: Parameters;
+    /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
+    readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Reply<Awaited<Result>>>;
+};
+/** JSON has no undefined, so a method that returns nothing replies with null. */
+type Reply<Result> = Result extends void ? null : Result;
+/** The methods of an actor, by name. */
+interface ActorMethods<State> {
+    readonly [name: string]: {
+        (state: State, step: KeyStep, ...args: any): unknown;
+        readonly parameters: readonly ActorParameter[];
+    };
+}
+/** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
+interface Actor<State extends object, Methods = ActorMethods<State>> extends Omit<KeyState<State>, "onMessage"> {
+    /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
+    readonly prefix: string;
+    /** The methods that callers can use, each declared with `method`. */
+    readonly methods: Methods;
+}
+/** The value of the option `actors`. */
+type Actors = readonly Actor<any>[];
+
+/** No value has this type. Its text appears in the type checker's error. */
+interface NotJson<Problem extends string> {
+    readonly notJson: Problem;
+}
+/**
+ * A type that `Value` fits only if JSON returns it as it is. Each other part becomes a `NotJson`. `any` and `unknown`
+ * pass, and so does a class that has only public data. The step checks these at run time.
+ */
+type PlainJson<Value> = unknown extends Value ? unknown : Value extends string | number | boolean | null | undefined | void ? Value : Value extends readonly unknown[] ? readonly PlainJson<Value[number]>[] : Value extends bigint | symbol ? NotJson<"a bigint or symbol is not JSON: use a number or a string"> : Value extends Date ? NotJson<"a Date is not JSON: use its toISOString()"> : Value extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> ? NotJson<"a Map or Set is not JSON: use a Record or an array"> : Value extends (...args: never) => unknown ? NotJson<"a function or a class with methods is not JSON: use plain data"> : {
+    [Name in keyof Value]: Value[Name];
+} extends Value ? {
+    [Name in keyof Value]: PlainJson<Value[Name]>;
+} : NotJson<"an instance of a class is not JSON: use plain data">;
+
+/** Each object has the other reserved names, so only `actor` can refuse these. */
+type WithoutReservedNames = {
+    readonly [Name in Exclude<ReservedMethodName, keyof typeof Object.prototype>]?: `the name ${Name} is reserved: rename the method`;
+};
+type JsonState<State> = [State] extends [PlainJson<State>] ? unknown : {
+    readonly initial: PlainJson<State>;
+};
+type JsonResult<Result> = [Awaited<Result>] extends [PlainJson<Awaited<Result>>] ? unknown : "the result is not JSON: return no Date, Map, Set, bigint, function or instance of a class";
+type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Parameters> extends PlainJson<CallArguments<Parameters>> ? unknown : "a parameter's input is not JSON: use no Date, Map, Set, bigint, function or class";
+/**
+ * Declares a kind of actor, for the option `actors` and for `cluster.actor`. Throws `invalid_argument`.
+ *
+ * The type of the state is that of `initial`. If a field starts as null or empty, name its type, as in
+ * `bids: [] as Bid[]`. The state follows the rules of `keyState`, and `initial` must have each top-level field: a
+ * stored field that it lacks gets a warning. Give an optional field the initial value undefined.
+ *
+ * @example
+ * const Counter = actor({
+ *   prefix: "counters/",
+ *   initial: { count: 0 },
+ *   methods: {
+ *     add: method([Integer], (counter, step, amount) => {
+ *       step.setAlarm(60_000);
+ *       return (counter.count += amount);
+ *     }),
+ *   },
+ *   onAlarm: (_counter, step) => step.delete(),
+ * });
+ * await attach("http://127.0.0.1:9090", { actors: [Counter] });
+ */
+declare function actor<State extends object, Methods extends ActorMethods<State> & WithoutReservedNames>(declaration: Actor<State, Methods> & JsonState<State>): Actor<State, Methods>;
+/**
+ * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
+ * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
+ * the last arguments if their schemas accept undefined.
+ *
+ * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
+ * to refuse the call.
+ *
+ * @example
+ * const Guests = actor({
+ *   prefix: "guests/",
+ *   initial: { names: [] as string[] },
+ *   methods: { add: method([String], (guests, _step, name) => guests.names.push(name)) },
+ * });
+ */
+declare function method<State, const Parameters extends readonly ActorParameter[], Result>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result>;
+/**
+ * Declares a method without parameters.
+ *
+ * @example
+ * const reset = method((counter: { count: number }) => void (counter.count = 0));
+ */
+declare function method<State, Result>(run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result>;
+
+/**
+ * The type of a method's parameter that is a whole number, at most 2^53 - 1 in size.
+ *
+ * @example
+ * const add = method([Integer], (counter: { count: number }, _step, amount) => (counter.count += amount));
+ */
+declare const Integer: ParameterSchema<number>;
 
 /**
  * Declares the handlers for the keys under a prefix, for the option `keyStates`. It returns its argument, and only infers
@@ -2503,6 +2733,8 @@ interface HedgerowOptions {
      * adds these prefixes as `statePrefixes` does, and their keys never reach `onKey`. The same on all nodes that own keys.
      */
     readonly keyStates?: KeyStates<HedgerowNode> | undefined;
+    /** The actors that this node serves, each declared with `actor`. The rules of `keyStates` apply to their prefixes. */
+    readonly actors?: Actors | undefined;
     /** Called once per change, also when the lease expires and when the node stops. */
     readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
     readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
@@ -2622,6 +2854,7 @@ declare class Hedgerow implements HedgerowNode {
     listMembers(options?: CallOptions): Promise<MemberInfo[]>;
     observe(observer: MembersObserver, options?: ObserveOptions): () => void;
     sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+    actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
     ownerOf(key: string): MemberInfo | null;
     owned(key: string): OwnedKey | null;
     observeOwned(observer: OwnedObserver, options?: ObserveOwnedOptions): () => void;
@@ -2671,5 +2904,5 @@ declare class ShardError extends Error {
     constructor(code: ShardErrorCode, message: string);
 }
 
-export { Hedgerow, HedgerowError, Rejected, ShardError, Sharder, jsonOf, keyState, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
+export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

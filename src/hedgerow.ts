@@ -18,6 +18,7 @@ import { guardedLogger } from "./observe/logger.ts";
 import { outsideTraces } from "./observe/trace-context.ts";
 import { untilEnded } from "./portable/held-task.ts";
 import { scan, scanHistory, scanKeys } from "./portable/key-scans.ts";
+import { actorHandle } from "./portable/actor-handle.ts";
 import { KeyUpdater } from "./portable/key-updater.ts";
 import { withClaim, withPermitOf } from "./portable/with-claim.ts";
 import { PEER_BASE } from "./rpc/base-route.ts";
@@ -504,6 +505,13 @@ export class Hedgerow implements api.HedgerowNode {
       checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
       return this.core.owners.messages.send(key, data, options);
     });
+  }
+
+  actor<State extends object, Methods>(
+    declaration: api.CallableActor<State, Methods>,
+    id: string,
+  ): api.ActorHandle<State, Methods> {
+    return actorHandle(this, this.parts.runtime.clock, declaration, id);
   }
 
   ownerOf(key: string): api.MemberInfo | null {

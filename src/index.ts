@@ -39,6 +39,11 @@ export type {
   SendContext,
 } from "./api/handlers.ts";
 export { jsonOf, textOf } from "./portable/message-data.ts";
+export type { ActorCalls, ActorHandle, ActorKey } from "./api/actor-handles.ts";
+export type { ActorParameter } from "./api/actor-parameters.ts";
+export type { Actor, ActorMethod, Actors } from "./api/actors.ts";
+export { actor, method } from "./portable/actor.ts";
+export { Integer } from "./portable/actor-arguments.ts";
 export type { KeyState, KeyStates, KeyStep } from "./api/key-states.ts";
 export { keyState } from "./portable/key-state.ts";
 export type { LeaderTerm, StepDownOptions, StepDownResult } from "./api/leader.ts";

@@ -1,5 +1,6 @@
 import type { ShardView } from "../hashing/node.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
+import type { Actors } from "./actors.ts";
 import type { ClusterClient } from "./cluster.ts";
 import type { ClusterMember } from "./cluster-member.ts";
 import type { Handler, HandlerContext, KeyContext, SendContext } from "./handlers.ts";
@@ -9,7 +10,7 @@ import type { MemberInfo } from "./members.ts";
 /**
  * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
  * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
- * `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active
+ * `actors`, `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active
  * and the others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
@@ -64,6 +65,8 @@ export interface AttachHandlers {
    * state prefix of the cluster, as by a node's `--state-prefix`.
    */
   readonly keyStates?: KeyStates<AttachedNode> | undefined;
+  /** Serves the calls and alarms of these actors, as `keyStates` does for its prefixes. No two prefixes may overlap. */
+  readonly actors?: Actors | undefined;
   /** Called when this process may have missed a broadcast. Drop your caches here. */
   readonly onGap?: (() => unknown) | undefined;
 }

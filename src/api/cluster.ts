@@ -1,3 +1,4 @@
+import type { ActorHandle, CallableActor } from "./actor-handles.ts";
 import type {
   DeleteOptions,
   GetOptions,
@@ -258,6 +259,17 @@ export interface Cluster extends AsyncDisposable {
    * console.log(textOf(reply));
    */
   sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Returns the handle of the actor with this id: its methods, its state and a watch. Needs no I/O. The calls go to the
+   * key's owner, which has the declaration in its option `actors`. Throws `invalid_argument` and `too_large`.
+   *
+   * @example
+   * const count = await cluster.actor(Counter, "7").add(1);
+   */
+  actor<State extends object, Methods>(
+    declaration: CallableActor<State, Methods>,
+    id: string,
+  ): ActorHandle<State, Methods>;
   /**
    * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
    * order. A member that stops before the message reaches it has no reply.

@@ -24,6 +24,25 @@ export interface KeyState<State extends object, Node = ClusterMember> {
   readonly alarmTimeoutMs?: number | undefined;
   /** Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192. */
   readonly maxConcurrentAlarms?: number | undefined;
+  /**
+   * Version of the state's type, up to 999,999,999. Raise it when you rename, remove or change a field. Code of an older
+   * version never gets a state of this one. Above 1 it needs `migrate`, and nodes of 0.7.0 or later. Default 1.
+   */
+  readonly version?: number | undefined;
+  /**
+   * Turns a stored state of the older version `from` into one of `version`, in one call. It must have no other effect, since
+   * reads and watches call it too. The result is stored with the next change. Fields that it lacks get their initial values.
+   *
+   * @example
+   * keyState({
+   *   initial: { takings: 0 },
+   *   version: 2,
+   *   migrate: ({ revenue, ...others }) => ({ ...others, takings: revenue }),
+   *   onMessage: (show) => String(show.takings),
+   * });
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: the program no longer has the types of older states
+  readonly migrate?: ((json: Record<string, any>, from: number) => object) | undefined;
 }
 
 /**
@@ -36,6 +55,8 @@ export interface KeyStep<Node = ClusterMember> {
   readonly attempt: number;
   /** Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. */
   readonly signal: AbortSignal;
+  /** Start of the step by the node's clock. In `onAlarm` it is not before the alarm's time. Tests can set it. */
+  readonly time: Date;
   /** Time of the alarm that was pending when the step began; null if there was none, and in `onAlarm`. */
   readonly alarmTime: Date | null;
   /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
@@ -47,6 +68,14 @@ export interface KeyStep<Node = ClusterMember> {
    * step.setAlarm(20_000);
    */
   setAlarm(delayMs: number): void;
+  /**
+   * Calls `onAlarm` at `time`, in place of a pending alarm; at once if the time has passed. Throws `invalid_argument`
+   * without `onAlarm`, for an invalid Date, and for one over 50 years ahead.
+   *
+   * @example
+   * step.setAlarmAt(new Date("2030-01-01T00:00:00Z"));
+   */
+  setAlarmAt(time: Date): void;
   /**
    * Removes the key's alarm.
    *

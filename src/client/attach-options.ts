@@ -1,7 +1,7 @@
 import type { AttachHandlers } from "../api/attached-node.ts";
 import { refuseWait } from "../api/checks/arguments.ts";
 import { usageError } from "../errors.ts";
-import { checkKeyStates } from "../portable/run-step.ts";
+import { checkedPrefixes } from "../portable/checked-prefixes.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 import {
@@ -29,6 +29,7 @@ const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions
   onBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
   keyStates: ['an object such as { "games/": keyState(…) }', isObject],
+  actors: ["an array such as [Auction]", Array.isArray],
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
@@ -52,17 +53,18 @@ export function attachOptionsOf(
     onBroadcast,
     onKey,
     keyStates,
+    actors,
     onGap,
     background,
     waitMs,
     signal,
     ...client
   }: AttachOptions = options;
-  if (keyStates !== undefined) checkKeyStates("attach: keyStates", keyStates);
+  checkedPrefixes("attach: ", { keyStates, actors });
   if (background) refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
-    handlers: { onSend, onBroadcast, onKey, keyStates, onGap },
+    handlers: { onSend, onBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal },
   };
 }

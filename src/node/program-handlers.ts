@@ -7,8 +7,11 @@ import { HedgerowError } from "../errors.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { RelayError } from "../messaging/relay-error.ts";
+import type { Logger } from "../observe/logger.ts";
+import { checkedPrefixes } from "../portable/checked-prefixes.ts";
 import { addNode } from "../portable/handler-node.ts";
 import { KeyStateRunner } from "../portable/run-step.ts";
+import type { Clock } from "../runtime/runtime.ts";
 import { noStateHandlerError } from "../states/step-errors.ts";
 import type { NodeConfig } from "./config.ts";
 import type { Core } from "./core.ts";
@@ -31,15 +34,24 @@ export class ProgramHandlers implements Disposable {
   #started: StartedNode | null = null;
   readonly #startEnded = Promise.withResolvers<void>();
 
-  constructor(options: Pick<HedgerowOptions, HandlerName | "keyStates">) {
-    const { onSend, onBroadcast, onKey, keyStates } = options;
+  constructor(
+    options: Pick<HedgerowOptions, HandlerName | "keyStates" | "actors">,
+    clock: Clock,
+    logger: Logger,
+  ) {
+    const { onSend, onBroadcast, onKey, keyStates, actors } = options;
+    const node = () => this.#requireStarted().node;
     this.handlers = {
       onSend:
         onSend &&
         this.#withNode((data, context) => onSend(data, Object.assign(context, this.#fence()))),
       onBroadcast: onBroadcast && this.#withNode(onBroadcast),
       onKey: onKey && this.#withNode<MessageContext & OwnedKey>(onKey),
-      stepRunner: keyStates && this.#stepRunnerOf(keyStates),
+      stepRunner:
+        (keyStates ?? actors) &&
+        this.#stepRunnerOf(
+          new KeyStateRunner(checkedPrefixes("", options), { node, clock, logger }),
+        ),
     };
   }
 
@@ -64,11 +76,11 @@ export class ProgramHandlers implements Disposable {
         : run(data, context);
   }
 
-  #stepRunnerOf(keyStates: NonNullable<HedgerowOptions["keyStates"]>): StepRunner {
-    const runner = new KeyStateRunner("keyStates", keyStates, () => this.#requireStarted().node);
+  #stepRunnerOf(runner: KeyStateRunner): StepRunner {
     const { prefixes } = runner;
     return {
       prefixes,
+      versionOf: (prefix) => runner.versionOf(prefix),
       alarmTimeoutMs: (prefix) => runner.alarmTimeoutMs(prefix),
       run: async (request, context) => {
         if (this.#started === null) await this.#startEnded.promise;

@@ -98,7 +98,7 @@ export async function startNode<N extends HedgerowNode>(
   const http = opening.use(await checked.openHttp?.(runtime.clock));
   let node: N | null = null;
   const stopNode = async () => node?.stop();
-  using program = new ProgramHandlers(checked);
+  using program = new ProgramHandlers(checked, runtime.clock, checked.logger);
   const { handlers } = program;
   const context = { runtime, processNode, starting, isolation, stopNode, handlers };
   const onStoreWait =

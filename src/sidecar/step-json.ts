@@ -1,7 +1,7 @@
 // A step as the JSON of `--on-key`. docs/guide/sidecar.md has both forms.
 import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject, unlessTooDeep } from "../portable/state-json.ts";
+import { parseJsonObject, unlessTooDeep } from "../portable/faithful-json.ts";
 
 const FIELD_TYPES: Readonly<Record<string, string>> = {
   state: "object",

@@ -1,9 +1,8 @@
 import type { MemberInfo } from "../api/members.ts";
 import type { StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject } from "../portable/state-json.ts";
-
-const VERSION_FIELD = "__hedgerow_version";
+import { parseJsonObject } from "../portable/faithful-json.ts";
+import { newerStateError, VERSION_FIELD, versionOfFields } from "../portable/state-version.ts";
 
 export interface StateVersionsOptions {
   readonly runner: StepRunner;
@@ -39,13 +38,7 @@ export class StateVersions {
 /** A state without a valid version has version 1. The search spares most states the parsing. */
 export function versionOfState(state: string | null | undefined): number {
   if (state?.includes(VERSION_FIELD) !== true) return 1;
-  const version = parseJsonObject(state)?.[VERSION_FIELD];
-  return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
-}
-
-export function newerStateError(key: string, stored: number, handler: number): HedgerowError {
-  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
-  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+  return versionOfFields(parseJsonObject(state));
 }
 
 /** The error for a handler above version 1, if a member that checks no versions may get its keys; else null. */

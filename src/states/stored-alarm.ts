@@ -1,4 +1,4 @@
-import { parseJsonObject } from "../portable/state-json.ts";
+import { parseJsonObject } from "../portable/faithful-json.ts";
 
 export { ALARM_ROWS } from "../keys/read/prefix-rules.ts";
 

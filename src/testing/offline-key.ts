@@ -1,11 +1,10 @@
-// Take the client's public names only from its entry, which stays outside this file's bundle. Its step code is not public.
-import type { StepOutcome } from "../api/step-runner.ts";
-import { type Bytes, HedgerowError, type KeyState } from "../client/node.ts";
-import { isRejected, messageOf } from "../errors.ts";
-import { checkBytes, checkKey, MAX_MESSAGE_BYTES } from "../limits.ts";
-import { checkedKeyState, KeyStateRunner } from "../portable/run-step.ts";
-import { checkedStateJson, type StateJson } from "../portable/state-json.ts";
+import type { Bytes, KeyState } from "../client/node.ts";
+import { checkKey } from "../limits.ts";
+import { checkedKeyState } from "../portable/checked-key-state.ts";
+import { checkedStateJson, withVersion } from "../portable/state-json.ts";
 import { isBytes, kindOf } from "../runtime/value-kinds.ts";
+import { MemoryKey } from "./memory-key.ts";
+import { OfflineClock } from "./offline-clock.ts";
 
 /** The default key. It is also the prefix, which handlers never see. */
 const OFFLINE = "offline";
@@ -15,6 +14,8 @@ export interface OfflineKeyOptions<State extends object, Node = unknown> {
   readonly key?: string | undefined;
   /** The stored state at the start. Fields that it lacks get their initial values. Default: the key has no state. */
   readonly state?: Partial<State> | undefined;
+  /** The first value of the key's `time`. */
+  readonly time?: Date | undefined;
   /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
   readonly node?: Partial<Node> | undefined;
 }
@@ -25,6 +26,11 @@ export interface OfflineKey<State extends object> {
   readonly state: State | null;
   /** The delay with which the pending alarm was set; null if there is none. It rings only by `ringAlarm`. */
   readonly alarmInMs: number | null;
+  /**
+   * The value of `step.time`. It follows `Date.now()` until you set it, and then stands still. `ringAlarm` moves it to the
+   * alarm's time, if that is later. Set it if the handler compares `step.time` with `step.alarmTime`.
+   */
+  time: Date;
   /**
    * Runs `onMessage`, stores its changes, and returns its reply. Throws what a sender would get: `rejected`, or
    * `handler_failed` with the handler's error as its `cause`.
@@ -56,103 +62,41 @@ export function offlineKey<State extends object, Node>(
   handlers: KeyState<State, Node>,
   options: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>> = {},
 ): OfflineKey<State> {
-  const { key = OFFLINE, state, node = missingNode(), ...others } = options;
+  const { key = OFFLINE, state, time, node, ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
-    throw new TypeError(`offlineKey: no option "${unknown}": there are key, state, node`);
+    throw new TypeError(`offlineKey: no option "${unknown}": there are key, state, time, node`);
   if (typeof key !== "string")
     throw new TypeError(`offlineKey: key is ${kindOf(key)}: give a string`);
   checkKey(key);
-  const { json } = checkedKeyState("offlineKey: handlers", handlers);
-  const runner = new KeyStateRunner("offlineKey", { [OFFLINE]: handlers }, () => node as Node);
-  const stored = state === undefined ? null : checkedStateJson("offlineKey: state", state);
-  return new MemoryKey<State>(key, runner, json, stored);
-}
-
-interface MemoryAlarm {
-  readonly inMs: number;
-  readonly at: number;
-  attempts: number;
-}
-
-/** Does the owner's part of each step. Its methods are bound. */
-class MemoryKey<State extends object> implements OfflineKey<State> {
-  #alarm: MemoryAlarm | null = null;
-  #lastStep: Promise<unknown> = Promise.resolve();
-
-  constructor(
-    private readonly key: string,
-    private readonly runner: Pick<KeyStateRunner<unknown>, "run">,
-    private readonly json: StateJson,
-    private stored: string | null,
-  ) {}
-
-  get state(): State | null {
-    return this.stored === null ? null : (this.json.decode(this.key, this.stored) as State);
-  }
-
-  get alarmInMs(): number | null {
-    return this.#alarm?.inMs ?? null;
-  }
-
-  readonly send = async (data: Bytes): Promise<Uint8Array> => {
-    if (typeof data !== "string" && !isBytes(data))
-      throw new TypeError(`send: data is ${kindOf(data)}: give a string or a Uint8Array`);
-    const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
-    checkBytes("message", bytes, MAX_MESSAGE_BYTES);
-    return await this.#inTurn(async () => {
-      const outcome = await this.#run(bytes, 1);
-      this.#commit(outcome);
-      return outcome.reply;
-    });
+  const keyState = checkedKeyState("offlineKey: handlers", handlers);
+  const { version } = keyState.json;
+  const stored =
+    state === undefined
+      ? null
+      : withVersion(checkedStateJson("offlineKey: state", state, version), version);
+  const clock = new OfflineClock();
+  if (time !== undefined) clock.set("offlineKey: time", time);
+  const memory = new MemoryKey({ prefix: OFFLINE, key, keyState, stored, clock, node });
+  return {
+    get state() {
+      return memory.stored === null ? null : (memory.decode() as State);
+    },
+    get alarmInMs() {
+      return memory.alarm?.inMs ?? null;
+    },
+    get time() {
+      return new Date(clock.nowMs());
+    },
+    set time(given) {
+      clock.set("time", given);
+    },
+    async send(data) {
+      if (typeof data !== "string" && !isBytes(data))
+        throw new TypeError(`send: data is ${kindOf(data)}: give a string or a Uint8Array`);
+      const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
+      return await memory.send(bytes, "ignore alarm");
+    },
+    ringAlarm: () => memory.ringAlarm(),
   };
-
-  readonly ringAlarm = (): Promise<void> =>
-    this.#inTurn(async () => {
-      if (this.#alarm === null) {
-        const problem = `the key ${JSON.stringify(this.key)} has no alarm`;
-        throw new HedgerowError("not_found", `${problem}: send a message that sets one`);
-      }
-      const outcome = await this.#run(null, ++this.#alarm.attempts);
-      this.#alarm = null;
-      this.#commit(outcome);
-    });
-
-  #inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
-    const result = this.#lastStep.then(step);
-    this.#lastStep = result.catch(() => {}); // the step's caller gets its error
-    return result;
-  }
-
-  async #run(data: Uint8Array | null, attempt: number): Promise<StepOutcome> {
-    const request = { prefix: OFFLINE, state: this.stored, data, alarmAt: this.#alarm?.at ?? null };
-    const { signal } = new AbortController();
-    try {
-      const outcome = await this.runner.run(request, { key: this.key, attempt, signal });
-      checkBytes("reply", outcome.reply, MAX_MESSAGE_BYTES);
-      return outcome;
-    } catch (cause) {
-      if (!isRejected(cause))
-        throw new HedgerowError("handler_failed", messageOf(cause), { cause });
-      const { message, code, text } = cause;
-      throw new HedgerowError("rejected", message, { rejection: { code, text } });
-    }
-  }
-
-  #commit({ state, alarmInMs: inMs, cancelAlarm, delete: deletes }: StepOutcome): void {
-    this.stored = deletes ? null : (state ?? this.stored);
-    // The handler compares `alarmTime` with the test's clock, which may be fake.
-    if (inMs !== undefined) this.#alarm = { inMs, at: Date.now() + inMs, attempts: 0 };
-    else if (deletes || cancelAlarm) this.#alarm = null;
-  }
-}
-
-function missingNode(): object {
-  const get = (_: object, name: string | symbol): undefined => {
-    if (typeof name === "symbol") return undefined; // printing asks for these
-    throw new TypeError(
-      `step.node.${name}: an offline key has no node: give the option node, or use startNode`,
-    );
-  };
-  return new Proxy({}, { get });
 }

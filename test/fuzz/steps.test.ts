@@ -24,7 +24,7 @@ function outcomeOf<Result>(read: () => Result, check: (result: Result) => void):
 }
 
 test("any stored value becomes a handler's state, or fails the step", async () => {
-  const json = new StateJson("initial", GAME);
+  const json = new StateJson("initial", { initial: GAME }, "required");
   const outcomes = await rounds(1_000, (prng) => {
     const state = prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, JSON.stringify(GAME));
     const request = { prefix: "games/", state, data: null, alarmAt: null };
@@ -64,7 +64,7 @@ test("any response of a service becomes a valid change, or fails the step", asyn
 
 test("a state that is nested too deeply fails the step", () => {
   const deep = `{"moves":${"[".repeat(100_000)}12345678901234567${"]".repeat(100_000)}}`;
-  const json = new StateJson("initial", GAME);
+  const json = new StateJson("initial", { initial: GAME }, "required");
   const reads = [
     () => json.decode("games/7", deep),
     () => json.encodeChanged("games/7", JSON.parse(deep), null),

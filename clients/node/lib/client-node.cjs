@@ -157,6 +157,7 @@ __export(exports_node, {
   HoldLockResponseSchema: () => HoldLockResponseSchema,
   HoldSemaphoreRequestSchema: () => HoldSemaphoreRequestSchema,
   HoldSemaphoreResponseSchema: () => HoldSemaphoreResponseSchema,
+  Integer: () => Integer,
   KeepHoldRequestSchema: () => KeepHoldRequestSchema,
   KeepHoldResponseSchema: () => KeepHoldResponseSchema,
   KeyConditionSchema: () => KeyConditionSchema,
@@ -269,14 +270,16 @@ __export(exports_node, {
   WatchMembersResponseSchema: () => WatchMembersResponseSchema,
   WatchPrefixRequestSchema: () => WatchPrefixRequestSchema,
   WatchPrefixResponseSchema: () => WatchPrefixResponseSchema,
+  actor: () => actor,
   attach: () => attach2,
   connect: () => connect4,
   createClient: () => createClient,
   file_hedgerow_v1_hedgerow: () => file_hedgerow_v1_hedgerow,
   jsonOf: () => jsonOf,
   keyState: () => keyState,
+  method: () => method,
   silentLogger: () => silentLogger,
-  textOf: () => textOf2
+  textOf: () => textOf
 });
 module.exports = __toCommonJS(exports_node);
 var import_node_os = require("node:os");
@@ -683,14 +686,6 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
-// src/portable/handler-node.ts
-function addNode(context, node) {
-  return Object.defineProperty(context, "node", { value: node });
-}
-
-// src/api/step-runner.ts
-var DEFAULT_ALARM_TIMEOUT_MS = 30000;
-
 // src/limits.ts
 var MAX_NAME_BYTES = 1024;
 var MAX_KEY_BYTES = 4096;
@@ -731,52 +726,317 @@ function tooLargeError(what, bytes, maxBytes) {
   return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
 }
 
-// src/portable/reply-bytes.ts
-var utf8 = new TextEncoder;
-function replyBytesOf(reply) {
-  if (isBytes(reply))
-    return new Uint8Array(reply);
-  if (reply === undefined || typeof reply === "string")
-    return utf8.encode(reply ?? "");
-  const fix = "return a string, a Uint8Array or nothing";
-  throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+// src/portable/actor-arguments.ts
+var INVALID_CALL = "hedgerow.invalid_call";
+var UNKNOWN_METHOD = "hedgerow.unknown_method";
+var Integer = {
+  "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
+};
+var BUILT_IN = new Map([
+  [String, validatorOf("a string", (value) => typeof value === "string")],
+  [Number, validatorOf("a number", Number.isFinite)],
+  [Boolean, validatorOf("a boolean", (value) => typeof value === "boolean")]
+]);
+function validatorOf(expected, fits) {
+  return (value) => fits(value) ? { value } : { issues: [{ message: `expected ${expected}, got ${kindOf(value)}` }] };
+}
+function checkParameters(what, given) {
+  const fix = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+  if (!Array.isArray(given))
+    throw usageError(`${what}: the parameters are ${kindOf(given)}: give an array of ${fix}`);
+  const index = given.findIndex((each) => !BUILT_IN.has(each) && typeof each?.["~standard"]?.validate !== "function");
+  if (index >= 0)
+    throw usageError(`${what}: parameter ${index + 1} has no type: give ${fix}`);
 }
 
-// src/portable/state-json.ts
-var MAX_STATE_BYTES = 64 * 1024;
+class ArgumentChecker {
+  method;
+  #validators;
+  constructor(method, parameters) {
+    this.method = method;
+    this.#validators = parameters.map((parameter) => {
+      const builtIn = BUILT_IN.get(parameter);
+      return builtIn ?? ((value) => parameter["~standard"].validate(value));
+    });
+  }
+  check(args, checked = []) {
+    const validators = this.#validators;
+    if (args.length > validators.length)
+      throw this.#countError(args);
+    while (checked.length < validators.length) {
+      const result = validators[checked.length](args[checked.length]);
+      if ("then" in result)
+        return result.then((settled) => this.check(args, this.#add(settled, args, checked)));
+      this.#add(result, args, checked);
+    }
+    return checked;
+  }
+  #add(result, args, checked) {
+    if (!result.issues) {
+      checked.push(result.value);
+      return checked;
+    }
+    if (checked.length >= args.length)
+      throw this.#countError(args);
+    const problem = describeIssue(result.issues[0]);
+    throw new Rejected(INVALID_CALL, `${this.method}: argument ${checked.length + 1}${problem}`);
+  }
+  #countError({ length }) {
+    const count = this.#validators.length;
+    const expected = count === 1 ? "1 argument" : `${count} arguments`;
+    return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
+  }
+}
+function describeIssue(issue) {
+  const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
+  const field = path.length === 0 ? "" : `, field ${JSON.stringify(path.join("."))}`;
+  return `${field}: ${issue?.message ?? "its schema refuses it"}`;
+}
+
+// src/portable/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
 var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 var PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
+function parseJsonObject(text) {
+  try {
+    const value = JSON.parse(text);
+    return isObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+function unlessTooDeep(walk, fail) {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail("is nested too deeply") : error;
+  }
+}
+function faithfulJson(value, fail, onLost) {
+  if (isPlainScalar(value))
+    return JSON.stringify(value);
+  const encode = () => {
+    const misfit = misfitOf(value, { parents: [], path: [], onLost });
+    if (misfit !== null)
+      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(value);
+  };
+  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+}
+function checkIntegers(text, parsed, fail, field) {
+  if (!MANY_DIGITS.test(text))
+    return;
+  const failDeep = (problem) => fail(`${problem}: use fewer levels`);
+  const rounded = unlessTooDeep(() => roundedInteger(text, parsed, field), failDeep);
+  if (rounded !== null)
+    throw fail(`${describe(rounded)}: store that number as a string`);
+}
+function isPlainScalar(value) {
+  const type = typeof value;
+  return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
+}
+function misfitOf(value, walk) {
+  const { parents, path, onLost } = walk;
+  if (typeof value !== "object" || value === null)
+    return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
+  if (parents.includes(value))
+    return { path, kind: "a cycle" };
+  const isArray = Array.isArray(value);
+  if (!isArray && !isPlain(value))
+    return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
+  parents.push(value);
+  for (const name of isArray ? value.keys() : Object.keys(value)) {
+    const field = value[name];
+    if (isPlainScalar(field) || field === undefined && !isArray)
+      continue;
+    path.push(name);
+    const misfit = misfitOf(field, walk);
+    if (misfit !== null)
+      return misfit;
+    path.pop();
+  }
+  parents.pop();
+  if (!isArray || Object.values(value).length === value.length)
+    return null;
+  onLost?.(pathText(path));
+  return onLost ? null : { path, kind: "an array with a named property" };
+}
+function isPlain(value) {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+function roundedInteger(text, parsed, field) {
+  const isRounded = (token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+  const quoted = text.replace(STRING_OR_NUMBER, (token) => isRounded(token) ? '""' : token);
+  if (quoted === text)
+    return null;
+  const partOf = (whole) => field === undefined ? whole : { [field]: whole[field] };
+  const path = firstDifference(partOf(parsed), partOf(JSON.parse(quoted)));
+  return path && { path, kind: "an integer that JavaScript would round" };
+}
+function firstDifference(first, second) {
+  if (typeof first !== "object" || first === null)
+    return first === second ? null : [];
+  for (const [name, value] of Object.entries(first)) {
+    const path = firstDifference(value, second[name]);
+    if (path !== null)
+      return [name, ...path];
+  }
+  return null;
+}
+function describe({ path, kind }) {
+  return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
+}
+function quotePath(path) {
+  return JSON.stringify(pathText(path));
+}
+function pathText(path) {
+  return path.join(".").slice(0, MAX_PATH_CHARACTERS);
+}
+
+// src/portable/actor-dispatch.ts
+var utf8 = new TextDecoder("utf-8", { fatal: true });
+var NO_ARGUMENTS = [];
+function dispatcherOf(methods) {
+  const byName = new Map(Object.entries(methods).map(([name, method]) => [name, dispatchOf(name, method)]));
+  return (state, data, step) => {
+    const { method, args } = decodeCall(data);
+    const dispatch = byName.get(method);
+    if (dispatch !== undefined)
+      return dispatch(state, step, args);
+    const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
+    throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
+  };
+}
+function dispatchOf(name, method) {
+  const checker = new ArgumentChecker(name, method.parameters);
+  const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
+  const encode = (result) => faithfulJson(result ?? null, fail);
+  const run = (state, step, args) => {
+    const result = method(state, step, ...args);
+    return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
+  };
+  return (state, step, given) => {
+    const args = checker.check(given);
+    return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
+  };
+}
+function isThenable(value) {
+  return typeof value?.then === "function";
+}
+function decodeCall(data) {
+  const text = textOrNull(data);
+  const call = text === null ? null : parseJsonObject(text);
+  const method = call?.method;
+  const args = call?.args ?? NO_ARGUMENTS;
+  if (text === null || typeof method !== "string" || !Array.isArray(args)) {
+    const fix = 'send JSON such as {"method":"add","args":[1]}';
+    throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
+  }
+  checkIntegers(text, call, invalidCall, "args");
+  return { method, args };
+}
+function invalidCall(problem) {
+  return new Rejected(INVALID_CALL, `the call ${problem}`);
+}
+function textOrNull(data) {
+  try {
+    return utf8.decode(data);
+  } catch {
+    return null;
+  }
+}
+
+// src/api/step-runner.ts
+var DEFAULT_ALARM_TIMEOUT_MS = 30000;
+
+// src/portable/state-version.ts
+var VERSION_FIELD = "__hedgerow_version";
+var MAX_STATE_VERSION = 999999999;
+function versionOfFields(state) {
+  const version = state?.[VERSION_FIELD];
+  return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
+}
+function newerStateError(key, stored, handler) {
+  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
+  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+}
+
+// src/portable/state-json.ts
+var MAX_STATE_BYTES = 64 * 1024;
+var REPAIR_FIX = "put a valid state, or delete the key";
+var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 
 class StateJson {
+  initialFields;
   #initial;
   #kinds;
-  constructor(what, initial) {
-    this.#initial = checkedStateJson(what, initial);
+  #names;
+  #migrate;
+  version;
+  constructor(what, { initial, version = 1, migrate }, initialFields) {
+    this.initialFields = initialFields;
+    this.#initial = checkedStateJson(what, initial, version);
     const fields = Object.entries(JSON.parse(this.#initial));
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
+    this.#names = new Set(Object.keys(initial));
+    this.#migrate = migrate;
+    this.version = version;
   }
-  decode(key, stored) {
+  decode(key, stored, warnings) {
     if (stored === null)
       return JSON.parse(this.#initial);
-    const fail = (problem, fix = "put a valid state, or delete the key") => stateError("the stored state", key, `${problem}: ${fix}`);
-    const state = parseJsonObject(stored);
+    const fail = (problem) => stateError("the stored state", key, problem);
+    let state = parseJsonObject(stored);
     if (state === null)
-      throw fail("is no JSON object");
-    const rounded = MANY_DIGITS.test(stored) ? unlessTooDeep(() => roundedInteger(stored, state), fail) : null;
-    if (rounded !== null)
-      throw fail(describe(rounded), "store that number as a string");
+      throw fail(`is no JSON object: ${REPAIR_FIX}`);
+    const version = versionOfFields(state);
+    if (version > this.version)
+      throw newerStateError(key, version, this.version);
+    checkIntegers(stored, state, fail);
+    if (VERSION_FIELD in state)
+      delete state[VERSION_FIELD];
+    if (version < this.version)
+      state = this.#migrated(key, state, version);
     const changed = this.#changedKind(state);
     if (changed !== null)
-      throw fail(changed);
-    return this.#missingField(state) === undefined ? state : { ...JSON.parse(this.#initial), ...state };
+      throw fail(`${changed}: ${REPAIR_FIX}`);
+    const isComplete = this.#missingField(state) === undefined;
+    if (warnings && this.version === 1 && (this.initialFields === "all" || !isComplete)) {
+      for (const name in state) {
+        if (!this.#names.has(name))
+          warnings.unknownField(key, pathText([name]));
+      }
+    }
+    return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
   }
-  encodeChanged(key, state, before) {
+  #migrated(key, stored, from) {
+    const what = `the migration from version ${from}`;
+    let result;
+    try {
+      result = this.#migrate?.(stored, from);
+    } catch (cause) {
+      throw stateError(what, key, `has failed: ${messageOf(cause)}`, cause);
+    }
+    const fail = (problem) => stateError(`the result of ${what}`, key, problem);
+    if (!isObject(result))
+      throw fail(`is ${kindOf(result)}: return the new state`);
+    const state = JSON.parse(faithfulJson(result, fail));
+    if (VERSION_FIELD in state)
+      throw fail(OWN_VERSION);
+    const changed = this.#changedKind(state);
+    if (changed !== null)
+      throw fail(`${changed}: correct migrate`);
+    return state;
+  }
+  encodeChanged(key, state, before, warnings) {
     const fail = (problem) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail);
+    const json = faithfulJson(state, fail, (field) => warnings?.lostProperty(key, field));
     if (json === before)
       return;
+    if (VERSION_FIELD in state)
+      throw fail(OWN_VERSION);
     const missing = this.#missingField(state);
     if (missing !== undefined) {
       const problem = `lacks the field ${quotePath([missing])}, which would get its initial value`;
@@ -785,8 +1045,9 @@ class StateJson {
     const changed = this.#changedKind(state);
     if (changed !== null)
       throw fail(`${changed}: keep the field's kind, or start it as null`);
-    checkSize(state, json, fail);
-    return json;
+    const text = withVersion(json, this.version);
+    checkSize(state, text, fail);
+    return text;
   }
   #missingField(state) {
     for (const name of this.#kinds.keys()) {
@@ -806,40 +1067,25 @@ class StateJson {
     return null;
   }
 }
-function checkedStateJson(what, state) {
+function checkedStateJson(what, state, version = 1) {
   const fail = (problem) => usageError(`${what} ${problem}`);
   if (!isObject(state))
     throw fail(`is ${kindOf(state)}: give an object, such as { count: 0 }`);
-  const json = faithfulJson(state, fail);
-  checkSize(state, json, fail);
+  if (VERSION_FIELD in state)
+    throw fail(OWN_VERSION);
+  const json = faithfulJson(state, fail, () => {});
+  checkSize(state, withVersion(json, version), fail);
   return json;
 }
-function stateError(what, key, problem) {
-  return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`);
+function stateError(what, key, problem, cause) {
+  return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`, {
+    cause
+  });
 }
-function parseJsonObject(text) {
-  try {
-    const value = JSON.parse(text);
-    return isObject(value) ? value : null;
-  } catch {
-    return null;
-  }
-}
-function unlessTooDeep(walk, fail) {
-  try {
-    return walk();
-  } catch (error) {
-    throw error instanceof RangeError ? fail("is nested too deeply") : error;
-  }
-}
-function faithfulJson(state, fail) {
-  const encode = () => {
-    const misfit = misfitOf(state, []);
-    if (misfit !== null)
-      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-    return JSON.stringify(state);
-  };
-  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+function withVersion(json, version) {
+  if (version === 1)
+    return json;
+  return `{"${VERSION_FIELD}":${version}${json === "{}" ? "" : ","}${json.slice(1)}`;
 }
 function checkSize(state, json, fail) {
   if (!exceeds(json, MAX_STATE_BYTES))
@@ -848,147 +1094,25 @@ function checkSize(state, json, fail) {
   const problem = `is ${utf8Length(json)} bytes, the limit is ${MAX_STATE_BYTES}`;
   throw fail(`${problem}: shorten its largest field, ${quotePath([largest.name])}`);
 }
-function misfitOf(value, parents) {
-  if (value === null || typeof value === "string" || typeof value === "boolean")
-    return null;
-  if (typeof value === "number")
-    return Number.isFinite(value) ? null : { path: [], kind: String(value) };
-  if (typeof value !== "object")
-    return { path: [], kind: kindOf(value) };
-  if (parents.includes(value))
-    return { path: [], kind: "a cycle" };
-  const isArray = Array.isArray(value);
-  if (!isArray && !isPlain(value))
-    return { path: [], kind: `an instance of ${value.constructor?.name || "a class"}` };
-  parents.push(value);
-  for (const name of isArray ? value.keys() : Object.keys(value)) {
-    const field = value[name];
-    const misfit = field === undefined && !isArray ? null : misfitOf(field, parents);
-    if (misfit !== null)
-      return { ...misfit, path: [String(name), ...misfit.path] };
-  }
-  parents.pop();
-  return null;
-}
-function isPlain(value) {
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-function roundedInteger(text, state) {
-  const isRounded = (token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
-  const quoted = text.replace(STRING_OR_NUMBER, (token) => isRounded(token) ? '""' : token);
-  const path = quoted === text ? null : firstDifference(state, JSON.parse(quoted));
-  return path && { path, kind: "an integer that JavaScript would round" };
-}
-function firstDifference(first, second) {
-  if (typeof first !== "object" || first === null)
-    return first === second ? null : [];
-  for (const [name, value] of Object.entries(first)) {
-    const path = firstDifference(value, second[name]);
-    if (path !== null)
-      return [name, ...path];
-  }
-  return null;
-}
-function describe({ path, kind }) {
-  return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
-}
-function quotePath(path) {
-  return JSON.stringify(path.join(".").slice(0, MAX_PATH_CHARACTERS));
-}
 
-// src/portable/run-step.ts
-var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
+// src/portable/checked-key-state.ts
 var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 var MAX_CONCURRENT_ALARMS = 192;
-var FIELDS = [
-  "initial",
-  "onMessage",
+var STATE_OPTIONS = [
   "onAlarm",
   "alarmTimeoutMs",
-  "maxConcurrentAlarms"
+  "maxConcurrentAlarms",
+  "version",
+  "migrate"
 ];
-
-class KeyStateRunner {
-  node;
-  #byPrefix;
-  constructor(what, keyStates, node) {
-    this.node = node;
-    this.#byPrefix = checkedKeyStates(what, keyStates);
-  }
-  get prefixes() {
-    return [...this.#byPrefix.keys()];
-  }
-  alarmTimeoutMs(prefix) {
-    return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
-  }
-  maxConcurrentAlarms(prefix) {
-    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
-  }
-  async run(request, context) {
-    const { prefix, data, state: stored } = request;
-    const keyState = this.#byPrefix.get(prefix);
-    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
-      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
-    const { handlers, json } = keyState;
-    const state = json.decode(context.key, stored);
-    const before = JSON.stringify(state);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null);
-    const step = addNode(stepOf(request, context, calls), this.node());
-    let returned;
-    try {
-      if (data === null)
-        await handlers.onAlarm?.(state, step);
-      else
-        returned = await handlers.onMessage(state, data, step);
-    } catch (cause) {
-      if (data !== null || !isRejected(cause))
-        throw cause;
-      throw new HedgerowError("handler_failed", cause.message, { cause });
-    } finally {
-      calls.end();
-    }
-    const reply = replyBytesOf(returned);
-    const { change } = calls;
-    if (change.delete)
-      return { reply, delete: true };
-    const needsState = stored === null && change.alarmInMs !== undefined;
-    const changed = json.encodeChanged(context.key, state, needsState ? null : before);
-    return { reply, ...change, ...changed !== undefined && { state: changed } };
-  }
-}
-function checkKeyStates(what, keyStates) {
-  checkedKeyStates(what, keyStates);
-}
-function checkedKeyStates(what, given) {
-  if (!isObject(given) || Symbol.iterator in given) {
-    const kind = isObject(given) ? "a collection" : kindOf(given);
-    throw usageError(`${what} is ${kind}: give an object such as { "games/": keyState(…) }`);
-  }
-  const checked = new Map;
-  for (const [prefix, handlers] of Object.entries(given)) {
-    checkFilled(`${what}: a prefix`, prefix, MAX_KEY_BYTES);
-    for (const other of checked.keys()) {
-      if (!other.startsWith(prefix) && !prefix.startsWith(other))
-        continue;
-      const problem = `the prefixes ${JSON.stringify(other)} and ${JSON.stringify(prefix)} overlap`;
-      throw usageError(`${what}: ${problem}: let neither begin with the other`);
-    }
-    checked.set(prefix, checkedKeyState(`${what}[${JSON.stringify(prefix)}]`, handlers));
-  }
-  return checked;
-}
-function checkedKeyState(what, given) {
+function checkedKeyState(what, given, initialFields = "required") {
   if (!isObject(given))
     throw usageError(`${what} is ${kindOf(given)}: give keyState({ initial, onMessage })`);
-  const unknown = Object.keys(given).find((name) => !FIELDS.includes(name));
-  if (unknown !== undefined) {
-    const names = FIELDS.join(", ");
-    throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names}`);
-  }
+  checkOptionNames(what, given, ["initial", "onMessage", ...STATE_OPTIONS]);
   const handlers = given;
-  const { initial, onMessage, onAlarm, alarmTimeoutMs } = handlers;
-  const json = new StateJson(`${what}.initial`, initial);
+  const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
+  checkVersion(what, handlers);
+  const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
@@ -1015,42 +1139,169 @@ function checkAlarmLimit(what, handlers) {
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
     throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
 }
-function noStepHandlerError(prefix, missing) {
-  const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
-  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+function checkVersion(what, { version = 1, migrate }) {
+  if (!Number.isInteger(version) || version < 1 || version > MAX_STATE_VERSION)
+    throw usageError(`${what}.version is invalid: give a whole number from 1 to ${MAX_STATE_VERSION}`);
+  if (version === 1 && migrate !== undefined)
+    throw usageError(`${what}.migrate has no effect without a version above 1: add one, or drop it`);
+  if (version > 1 && typeof migrate !== "function") {
+    const fix = `give a function that turns an older state into one of version ${version}`;
+    throw usageError(`${what}.migrate is ${kindOf(migrate)}: ${fix}`);
+  }
 }
-function stepOf({ data, alarmAt }, context, calls) {
-  return {
-    key: context.key,
-    attempt: context.attempt,
-    get signal() {
-      return context.signal;
-    },
-    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
-    setAlarm: (delayMs) => calls.setAlarm(delayMs),
-    cancelAlarm: () => calls.cancelAlarm(),
-    delete: () => calls.delete()
-  };
+function checkOptionNames(what, given, names) {
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown === undefined)
+    return;
+  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
 }
+
+// src/portable/checked-actor.ts
+var RESERVED_NAMES = [
+  "key",
+  "state",
+  "watch",
+  "with",
+  "then",
+  "toJSON",
+  "onAlarm",
+  "constructor",
+  "toString",
+  "valueOf",
+  "__proto__"
+];
+var checkedActors = new WeakMap;
+function checkedActor(what, given) {
+  if (!isObject(given))
+    throw usageError(`${what}: the actor is ${kindOf(given)}: give actor({ prefix, initial, methods })`);
+  const known = checkedActors.get(given);
+  if (known !== undefined)
+    return known;
+  checkOptionNames(what, given, ["prefix", "initial", "methods", ...STATE_OPTIONS]);
+  const { prefix, methods, ...options } = given;
+  if (typeof prefix !== "string")
+    throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
+  checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
+  checkMethods(`${what}.methods`, methods);
+  const keyState = checkedKeyState(what, { ...options, onMessage: dispatcherOf(methods) }, "all");
+  const checked = { ...keyState, prefix, methodNames: Object.keys(methods) };
+  checkedActors.set(given, checked);
+  return checked;
+}
+function checkMethods(what, methods) {
+  const example = "method([String], (state, step, text) => …)";
+  if (!isObject(methods) || Object.keys(methods).length === 0)
+    throw usageError(`${what} has no method: give an object such as { say: ${example} }`);
+  for (const [name, method] of Object.entries(methods)) {
+    if (RESERVED_NAMES.includes(name))
+      throw usageError(`${what}: the name ${name} is reserved: rename the method`);
+    if (typeof method !== "function" || !("parameters" in method))
+      throw usageError(`${what}.${name} declares no parameters: give ${example}`);
+    checkParameters(`${what}.${name}`, method.parameters);
+  }
+}
+
+// src/portable/checked-prefixes.ts
+function checkedPrefixes(caller, { keyStates = {}, actors = [] }) {
+  const what = `${caller}keyStates`;
+  if (!isObject(keyStates) || Symbol.iterator in keyStates) {
+    const kind = isObject(keyStates) ? "a collection" : kindOf(keyStates);
+    throw usageError(`${what} is ${kind}: give an object such as { "games/": keyState(…) }`);
+  }
+  if (!Array.isArray(actors))
+    throw usageError(`${caller}actors is ${kindOf(actors)}: give an array such as [Auction]`);
+  const checked = new Map;
+  for (const [prefix, handlers] of Object.entries(keyStates)) {
+    checkFilled(`${what}: a prefix`, prefix, MAX_KEY_BYTES);
+    checkOverlap(what, prefix, checked.keys());
+    checked.set(prefix, checkedKeyState(`${what}[${JSON.stringify(prefix)}]`, handlers));
+  }
+  for (const [index, given] of actors.entries()) {
+    const actor = checkedActor(`${caller}actors[${index}]`, given);
+    checkOverlap(`${caller}actors`, actor.prefix, checked.keys());
+    checked.set(actor.prefix, actor);
+  }
+  return checked;
+}
+function checkOverlap(what, prefix, others) {
+  for (const other of others) {
+    if (!other.startsWith(prefix) && !prefix.startsWith(other))
+      continue;
+    const problem = `the prefixes ${JSON.stringify(other)} and ${JSON.stringify(prefix)} overlap`;
+    throw usageError(`${what}: ${problem}: let neither begin with the other`);
+  }
+}
+
+// src/portable/handler-node.ts
+function addNode(context, node) {
+  return Object.defineProperty(context, "node", { value: node });
+}
+
+// src/portable/field-warnings.ts
+var MAX_FIELDS = 100;
+
+class FieldWarnings {
+  prefix;
+  logger;
+  #warned = new Set;
+  constructor(prefix, logger) {
+    this.prefix = prefix;
+    this.logger = logger;
+  }
+  unknownField(key, field) {
+    const fix = "add it there, or after a rename or removal declare a version and migrate";
+    this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
+  }
+  lostProperty(key, field) {
+    const problem = "a step has given an array a named property, which is not stored";
+    this.#warn(key, field, `${problem}: use an object for this field`);
+  }
+  #warn(key, field, message) {
+    if (this.#warned.has(field) || this.#warned.size >= MAX_FIELDS)
+      return;
+    this.#warned.add(field);
+    this.logger.warn(message, { prefix: this.prefix, key, field });
+  }
+}
+
+// src/portable/reply-bytes.ts
+var utf82 = new TextEncoder;
+function replyBytesOf(reply) {
+  if (isBytes(reply))
+    return new Uint8Array(reply);
+  if (reply === undefined || typeof reply === "string")
+    return utf82.encode(reply ?? "");
+  const fix = "return a string, a Uint8Array or nothing";
+  throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+}
+
+// src/portable/step-calls.ts
+var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
   handlesAlarm;
+  timeMs;
   change = {};
   #phase = "running";
-  constructor(handlesAlarm) {
+  constructor(handlesAlarm, timeMs) {
     this.handlesAlarm = handlesAlarm;
+    this.timeMs = timeMs;
   }
   setAlarm(delayMs) {
-    this.#checkRunning("setAlarm");
-    if (!this.handlesAlarm)
-      throw usageError("setAlarm: the state has no onAlarm: add one");
-    if (this.change.delete)
-      throw usageError("setAlarm: the step has deleted the key: drop one of the two calls");
+    this.#checkMaySetAlarm("setAlarm");
     if (!Number.isFinite(delayMs) || delayMs > MAX_ALARM_DELAY_MS) {
       const fix = "give a delay, not a time, in milliseconds and of at most 50 years";
       throw usageError(`setAlarm: the delay is invalid: ${fix}`);
     }
     this.change = { alarmInMs: Math.max(0, delayMs) };
+  }
+  setAlarmAt(time) {
+    this.#checkMaySetAlarm("setAlarmAt");
+    const alarmAtMs = millisecondsOf(time);
+    const delayMs = alarmAtMs - this.timeMs;
+    if (!(delayMs <= MAX_ALARM_DELAY_MS))
+      throw usageError("setAlarmAt: the time is invalid: give a Date at most 50 years ahead");
+    this.change = { alarmAtMs, alarmInMs: Math.max(0, delayMs) };
   }
   cancelAlarm() {
     this.#checkRunning("cancelAlarm");
@@ -1064,10 +1315,100 @@ class StepCalls {
   end() {
     this.#phase = "ended";
   }
+  #checkMaySetAlarm(method) {
+    this.#checkRunning(method);
+    if (!this.handlesAlarm)
+      throw usageError(`${method}: the state has no onAlarm: add one`);
+    if (this.change.delete)
+      throw usageError(`${method}: the step has deleted the key: drop one of the two calls`);
+  }
   #checkRunning(method) {
     if (this.#phase === "ended")
       throw usageError(`${method}: the step has ended: call it before the handler returns`);
   }
+}
+function millisecondsOf(date) {
+  const isDate = Object.prototype.toString.call(date) === "[object Date]";
+  return isDate ? date.getTime() : Number.NaN;
+}
+
+// src/portable/run-step.ts
+class KeyStateRunner {
+  options;
+  #byPrefix = new Map;
+  constructor(byPrefix, options) {
+    this.options = options;
+    for (const [prefix, checked] of byPrefix)
+      this.#byPrefix.set(prefix, {
+        ...checked,
+        warnings: new FieldWarnings(prefix, options.logger)
+      });
+  }
+  get prefixes() {
+    return [...this.#byPrefix.keys()];
+  }
+  versionOf(prefix) {
+    return this.#byPrefix.get(prefix)?.json.version ?? null;
+  }
+  alarmTimeoutMs(prefix) {
+    return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+  maxConcurrentAlarms(prefix) {
+    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
+  }
+  async run(request, context) {
+    const { prefix, data, state: stored } = request;
+    const keyState = this.#byPrefix.get(prefix);
+    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
+      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
+    const { handlers, json, warnings } = keyState;
+    const state = json.decode(context.key, stored, warnings);
+    const before = JSON.stringify(state);
+    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
+    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
+    const step = addNode(stepOf(request, context, calls), this.options.node());
+    let returned;
+    try {
+      if (data === null)
+        await handlers.onAlarm?.(state, step);
+      else
+        returned = await handlers.onMessage(state, data, step);
+    } catch (cause) {
+      if (data !== null || !isRejected(cause))
+        throw cause;
+      throw new HedgerowError("handler_failed", cause.message, { cause });
+    } finally {
+      calls.end();
+    }
+    const reply = replyBytesOf(returned);
+    const { change } = calls;
+    if (change.delete)
+      return { reply, delete: true };
+    const needsState = stored === null && change.alarmInMs !== undefined;
+    const changed = json.encodeChanged(context.key, state, needsState ? null : before, warnings);
+    return { reply, ...change, ...changed !== undefined && { state: changed } };
+  }
+}
+function noStepHandlerError(prefix, missing) {
+  const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
+  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+}
+function stepOf({ data, alarmAt }, context, calls) {
+  return {
+    key: context.key,
+    attempt: context.attempt,
+    get signal() {
+      return context.signal;
+    },
+    get time() {
+      return new Date(calls.timeMs);
+    },
+    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
+    setAlarm: (delayMs) => calls.setAlarm(delayMs),
+    setAlarmAt: (time) => calls.setAlarmAt(time),
+    cancelAlarm: () => calls.cancelAlarm(),
+    delete: () => calls.delete()
+  };
 }
 
 // src/runtime/signals.ts
@@ -1183,6 +1524,7 @@ var OPTIONS2 = {
   onBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
   keyStates: ['an object such as { "games/": keyState(…) }', isObject],
+  actors: ["an array such as [Auction]", Array.isArray],
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
@@ -1201,19 +1543,19 @@ function attachOptionsOf(address, options = {}) {
     onBroadcast,
     onKey,
     keyStates,
+    actors,
     onGap,
     background,
     waitMs,
     signal,
     ...client
   } = options;
-  if (keyStates !== undefined)
-    checkKeyStates("attach: keyStates", keyStates);
+  checkedPrefixes("attach: ", { keyStates, actors });
   if (background)
     refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
-    handlers: { onSend, onBroadcast, onKey, keyStates, onGap },
+    handlers: { onSend, onBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal }
   };
 }
@@ -1636,7 +1978,7 @@ function copyBytes(what, data) {
 }
 
 // src/api/checks/topics.ts
-var utf82 = new TextEncoder;
+var utf83 = new TextEncoder;
 var LARGE_MESSAGE_FIX = "store it, and publish its key";
 function checkTopic(topic) {
   checkName(topic, "topic");
@@ -1650,7 +1992,7 @@ function checkTopicMessage(topic, data) {
 }
 function checkPublish(topic, data, options) {
   checkArguments("publish", { topic, data }, options, OPTIONS_OF.call);
-  const bytes = typeof data === "string" ? utf82.encode(data) : data;
+  const bytes = typeof data === "string" ? utf83.encode(data) : data;
   checkTopicMessage(topic, bytes);
   return bytes === data ? copyBytes("message", bytes) : bytes;
 }
@@ -1865,87 +2207,6 @@ function itemsOfPages(caller, readPage, itemsOf) {
   });
 }
 
-// src/concurrency/waiting-list.ts
-class WaitingList {
-  #waiters = new Set;
-  get size() {
-    return this.#waiters.size;
-  }
-  get first() {
-    return this.#waiters.values().next().value?.request;
-  }
-  wait(operation, request, onUnused) {
-    const { promise, resolve: admit } = promiseWithResolvers();
-    const waiter = { request, admit };
-    this.#waiters.add(waiter);
-    return operation.race(promise).catch((error) => {
-      if (!this.#waiters.delete(waiter))
-        onUnused?.();
-      throw error;
-    });
-  }
-  admitFirst() {
-    const [first] = this.#waiters;
-    if (first === undefined)
-      return false;
-    this.#waiters.delete(first);
-    first.admit();
-    return true;
-  }
-}
-
-// src/concurrency/keyed-mutex.ts
-var MAX_WAITING = 1e4;
-
-class KeyedMutex {
-  what;
-  #held = new Map;
-  #waiting = 0;
-  constructor(what = "locks") {
-    this.what = what;
-  }
-  get waiting() {
-    return this.#waiting;
-  }
-  isHeld(name) {
-    return this.#held.has(name);
-  }
-  waitingFor(name) {
-    return this.#held.get(name)?.size ?? 0;
-  }
-  take(name, operation) {
-    if (this.#waiting >= MAX_WAITING) {
-      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
-    this.#waiting++;
-    const waiters = this.#held.get(name);
-    if (waiters === undefined) {
-      this.#held.set(name, new WaitingList);
-      return this.#holding(name);
-    }
-    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
-      this.#waiting--;
-      throw error;
-    });
-  }
-  #holding(name) {
-    let isHeld = true;
-    const release = () => {
-      if (!isHeld)
-        return;
-      isHeld = false;
-      this.#waiting--;
-      this.#passOn(name);
-    };
-    return { [disposeSymbol]: release };
-  }
-  #passOn(name) {
-    if (this.#held.get(name)?.admitFirst() === false)
-      this.#held.delete(name);
-  }
-}
-
 // src/runtime/operation.ts
 class Operation {
   clock;
@@ -2095,6 +2356,219 @@ function sleep(clock, ms, signal) {
       reject(signal.reason);
     });
   });
+}
+
+// src/portable/actor-watch.ts
+var RESTART_PAUSE_MS = 1000;
+var LOST_POSITION = ["expired", "invalid_argument"];
+var OUTAGE = ["unavailable", "timeout", "outcome_unknown", "overloaded"];
+function watchState(watched, caller) {
+  return withLeaveSignal(async function* (left) {
+    const { signal, leave } = joinSignals(caller, left);
+    try {
+      for await (const stored of storedStates(watched, signal))
+        yield watched.decode(stored);
+    } catch (error) {
+      if (!signal.aborted)
+        throw error;
+    } finally {
+      leave();
+    }
+  });
+}
+async function* storedStates({ cluster, clock, key }, signal) {
+  let last = null;
+  for (;; ) {
+    const before = last;
+    let survived = last === null ? [] : OUTAGE;
+    try {
+      const current = await cluster.getEntry(key, { signal });
+      survived = LOST_POSITION;
+      if (last !== (current?.version ?? ""))
+        yield current?.value ?? null;
+      last = current?.version ?? "";
+      const start = current === undefined ? { initial: true } : { fromId: current.version };
+      for await (const { value, version, deleted } of cluster.watch(key, { ...start, signal })) {
+        last = deleted ? "" : version;
+        yield deleted ? null : value;
+      }
+      return;
+    } catch (error) {
+      if (!HedgerowError.is(error) || !survived.includes(error.code))
+        throw error;
+      if (last === before)
+        await sleep(clock, RESTART_PAUSE_MS, signal);
+    }
+  }
+}
+
+// src/portable/message-data.ts
+var utf84 = new TextDecoder("utf-8", { ignoreBOM: true });
+function textOf(data) {
+  checkArguments("textOf", { data });
+  return decode(data);
+}
+function jsonOf(data) {
+  checkArguments("jsonOf", { data });
+  try {
+    return JSON.parse(decode(data));
+  } catch (cause) {
+    const message = "jsonOf: the data are not JSON: send JSON, or read them with textOf";
+    throw new HedgerowError("invalid_argument", message, { cause });
+  }
+}
+function decode(data) {
+  return typeof data === "string" ? data : utf84.decode(data);
+}
+
+// src/portable/actor-handle.ts
+function actorHandle(cluster, clock, declaration, id) {
+  const actor = checkedActor("actor", declaration);
+  const key = actorKey("actor", actor, id);
+  const decode = (stored) => actor.json.decode(key, stored);
+  const callsWith = (options) => actorCalls(actor, key, (message) => cluster.sendToOwner(key, message, options));
+  const own = {
+    key,
+    with(options) {
+      checkArguments("with", {}, options, OPTIONS_OF.call);
+      return callsWith(options);
+    },
+    async state(options) {
+      checkArguments("state", {}, options, OPTIONS_OF.call);
+      return decode((await cluster.getEntry(key, options))?.value ?? null);
+    },
+    watch(options) {
+      checkArguments("watch", {}, options, ["signal"]);
+      return watchState({ cluster, clock, key, decode }, options?.signal);
+    }
+  };
+  return Object.assign(callsWith(), own);
+}
+function actorKey(what, { prefix }, id) {
+  if (typeof id !== "string" || id === "")
+    throw usageError(`${what}: the id is ${id === "" ? "empty" : kindOf(id)}: give a string`);
+  checkKey(prefix + id);
+  return prefix + id;
+}
+function actorCalls({ methodNames }, key, send) {
+  const calls = {};
+  for (const method of methodNames)
+    calls[method] = (...args) => call(key, method, args, send);
+  return calls;
+}
+async function call(key, method, args, send) {
+  while (args.length > 0 && args.at(-1) === undefined)
+    args.pop();
+  const encoded = args.map((value, index) => faithfulJson(value, (problem) => usageError(`${method}: argument ${index + 1} ${problem}`)));
+  let reply;
+  try {
+    reply = await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
+  } catch (error) {
+    throw callerError(key, error);
+  }
+  return decodeReply(key, method, textOf(reply) || "null");
+}
+function callerError(key, error) {
+  const rejection = HedgerowError.is(error, "rejected") ? error.rejection : undefined;
+  if (rejection?.code !== INVALID_CALL && rejection?.code !== UNKNOWN_METHOD)
+    return error;
+  const code = rejection.code === INVALID_CALL ? "invalid_argument" : "no_handler";
+  return new HedgerowError(code, `the actor ${JSON.stringify(key)}: ${rejection.text}`);
+}
+function decodeReply(key, method, text) {
+  const fail = (problem) => {
+    const step = `the step of ${JSON.stringify(key)} was stored`;
+    return new HedgerowError("handler_failed", `${step}, but the reply of ${method} ${problem}`);
+  };
+  let result;
+  try {
+    result = JSON.parse(text);
+  } catch {
+    throw fail("is not JSON: let an actor serve this prefix");
+  }
+  checkIntegers(text, result, fail);
+  return result;
+}
+
+// src/concurrency/waiting-list.ts
+class WaitingList {
+  #waiters = new Set;
+  get size() {
+    return this.#waiters.size;
+  }
+  get first() {
+    return this.#waiters.values().next().value?.request;
+  }
+  wait(operation, request, onUnused) {
+    const { promise, resolve: admit } = promiseWithResolvers();
+    const waiter = { request, admit };
+    this.#waiters.add(waiter);
+    return operation.race(promise).catch((error) => {
+      if (!this.#waiters.delete(waiter))
+        onUnused?.();
+      throw error;
+    });
+  }
+  admitFirst() {
+    const [first] = this.#waiters;
+    if (first === undefined)
+      return false;
+    this.#waiters.delete(first);
+    first.admit();
+    return true;
+  }
+}
+
+// src/concurrency/keyed-mutex.ts
+var MAX_WAITING = 1e4;
+
+class KeyedMutex {
+  what;
+  #held = new Map;
+  #waiting = 0;
+  constructor(what = "locks") {
+    this.what = what;
+  }
+  get waiting() {
+    return this.#waiting;
+  }
+  isHeld(name) {
+    return this.#held.has(name);
+  }
+  waitingFor(name) {
+    return this.#held.get(name)?.size ?? 0;
+  }
+  take(name, operation) {
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#waiting++;
+    const waiters = this.#held.get(name);
+    if (waiters === undefined) {
+      this.#held.set(name, new WaitingList);
+      return this.#holding(name);
+    }
+    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
+      this.#waiting--;
+      throw error;
+    });
+  }
+  #holding(name) {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld)
+        return;
+      isHeld = false;
+      this.#waiting--;
+      this.#passOn(name);
+    };
+    return { [disposeSymbol]: release };
+  }
+  #passOn(name) {
+    if (this.#held.get(name)?.admitFirst() === false)
+      this.#held.delete(name);
+  }
 }
 
 // src/runtime/runtime.ts
@@ -3166,7 +3640,7 @@ class UnknownMethod extends Error {
     this.method = method;
   }
 }
-var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
+var UNKNOWN_METHOD2 = /^nothing is served at \S*\/(\w*)/;
 function failureOf(thrown) {
   if (thrown instanceof HedgerowError)
     return thrown;
@@ -3176,7 +3650,7 @@ function failureOf(thrown) {
     const reported = fromConnectError(error);
     if (error.cause instanceof FetchFailure)
       return withCause(reported, error.cause);
-    const method = UNKNOWN_METHOD.exec(reported.message)?.[1];
+    const method = UNKNOWN_METHOD2.exec(reported.message)?.[1];
     if (method === undefined)
       return reported;
     const cause = new UnknownMethod(method, error);
@@ -3329,11 +3803,11 @@ var MAX_ERRORS = 8;
 var MAX_STACK_LENGTH = 2000;
 function thrownFields(thrown) {
   if (!isError(thrown))
-    return { error: textOf(thrown) };
+    return { error: textOf2(thrown) };
   try {
     const errors = withCauses(thrown);
     const isBare = thrown instanceof AggregateError && thrown.message === "";
-    const error = (isBare ? errors : [thrown]).map(textOf).join("; ");
+    const error = (isBare ? errors : [thrown]).map(textOf2).join("; ");
     return { error, stack: errors.map(stackOf).join(`
 caused by: `) };
   } catch {
@@ -3353,13 +3827,13 @@ function withCauses(thrown) {
   return [...found];
 }
 function stackOf(thrown) {
-  const text = textOf(thrown);
+  const text = textOf2(thrown);
   const stack = isError(thrown) && typeof thrown.stack === "string" ? thrown.stack : "";
   const whole = stack.includes(text) ? stack : `${text}
 ${stack}`.trimEnd();
   return whole.slice(0, MAX_STACK_LENGTH);
 }
-function textOf(thrown) {
+function textOf2(thrown) {
   try {
     const text = isError(thrown) ? thrown.message || thrown.name : thrown;
     if (typeof text === "string")
@@ -4649,7 +5123,7 @@ var import_connect8 = require("@connectrpc/connect");
 var import_protobuf8 = require("@bufbuild/protobuf");
 
 // src/rpc/acknowledgement.ts
-var FIELDS2 = {
+var FIELDS = {
   "hedgerow.v1.AppendResponse": "timestamp",
   "hedgerow.v1.AcquirePermitResponse": "outcome",
   "hedgerow.v1.PutResponse": "timestamp",
@@ -4659,7 +5133,7 @@ var FIELDS2 = {
   "hedgerow.v1.StatusResponse": "node"
 };
 function checkAcknowledgement(reply) {
-  const field = FIELDS2[reply.$typeName];
+  const field = FIELDS[reply.$typeName];
   if (field === undefined || reply[field])
     return reply;
   throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
@@ -7852,7 +8326,7 @@ function fullQueueError() {
 }
 
 // src/client/cluster/client-messages.ts
-var utf83 = new TextEncoder;
+var utf85 = new TextEncoder;
 
 class ClientMessages {
   options;
@@ -7883,7 +8357,7 @@ class ClientMessages {
   }
 }
 function bytesOf2(data) {
-  return typeof data === "string" ? utf83.encode(data) : data;
+  return typeof data === "string" ? utf85.encode(data) : data;
 }
 
 // src/client/cluster/client-schedule-admin.ts
@@ -8053,7 +8527,7 @@ var MONTHS = "january february march april may june july august september octobe
 var WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
 var DAY = { name: "day", min: 1, max: 31, size: 31 };
 var WEEKDAY = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
-var FIELDS3 = [
+var FIELDS2 = [
   { name: "minute", min: 0, max: 59, size: 60 },
   { name: "hour", min: 0, max: 23, size: 24 },
   DAY,
@@ -8112,9 +8586,9 @@ class CronParser {
     if (NICKNAME.test(cron))
       return { text: cron, warnings: [] };
     const texts = cron.replaceAll("?", "*").split(" ");
-    if (texts.length !== FIELDS3.length)
+    if (texts.length !== FIELDS2.length)
       throw this.#error('give five fields, as in "30 2 * * *"');
-    const [minutes, hours, days = "", months, weekdays = ""] = FIELDS3.map((field, i) => {
+    const [minutes, hours, days = "", months, weekdays = ""] = FIELDS2.map((field, i) => {
       const items = texts[i].split(",");
       return items.map((item) => this.#item(field, item)).join(",");
     });
@@ -8538,7 +9012,7 @@ class ClientSubscription {
 }
 
 // src/client/cluster/client-watches.ts
-var RESTART_PAUSE_MS = 1000;
+var RESTART_PAUSE_MS2 = 1000;
 
 class ClientWatches {
   options;
@@ -8614,7 +9088,7 @@ class ClientWatches {
         const isBusy = HedgerowError.is(error, "overloaded") && error.retryDelayMs !== NEVER_MS;
         if (hasResponse || !isBusy)
           throw withFix(error);
-        await sleep(this.options.runtime.clock, RESTART_PAUSE_MS, signal).catch(() => {});
+        await sleep(this.options.runtime.clock, RESTART_PAUSE_MS2, signal).catch(() => {});
       } finally {
         leave();
       }
@@ -8634,7 +9108,7 @@ class ClientWatches {
         this.#isOutageLogged = true;
         logger.warn("a watch cannot read its key from the database: trying again", errorFields(error));
       }
-      await sleep(runtime.clock, RESTART_PAUSE_MS, wait.signal);
+      await sleep(runtime.clock, RESTART_PAUSE_MS2, wait.signal);
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {
@@ -8844,6 +9318,7 @@ class RemoteCluster {
     checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
     return this.parts.messages.sendToOwner(key, data, options);
   });
+  actor = (declaration, id) => actorHandle(this, this.parts.runtime.clock, declaration, id);
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     return this.parts.messages.broadcast(data, options);
@@ -9283,17 +9758,21 @@ function ignoredOptionOf(node, steps) {
     return "the node is older than 0.6.0, and runs no keyStates";
   if (node.checksStateVersions === true)
     return null;
+  if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))
+    return "the node is older than 0.7.0, and checks no versions of states";
   if (steps.prefixes.some((prefix) => steps.maxConcurrentAlarms(prefix) !== undefined))
     return "the node is older than 0.7.0, and ignores maxConcurrentAlarms";
   return null;
 }
 function stateHandlersOf(steps) {
   const handlers = steps.prefixes.map((prefix) => {
+    const version = steps.versionOf(prefix) ?? 1;
     const timeoutMs = steps.alarmTimeoutMs(prefix);
     return {
       prefix,
       handlesAlarm: timeoutMs !== null,
       alarmTimeoutMs: timeoutMs ?? 0,
+      version: version === 1 ? 0 : version,
       maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0
     };
   });
@@ -9953,15 +10432,15 @@ class DeliveryRunner {
     }
   }
 }
-function stepRequestOf({ prefix, state, isAlarm, alarmTime }, data) {
+function stepRequestOf({ prefix, state, isAlarm, alarmTime, timeMs }, data) {
   const alarmAt = alarmTime === undefined ? null : import_wkt12.timestampMs(alarmTime);
-  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt };
+  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt, timeMs };
 }
-function stepResult({ grant, operation }, { reply, state, alarmInMs, cancelAlarm = false, delete: deletes = false }, maxReplyBytes) {
+function stepResult({ grant, operation }, { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }, maxReplyBytes) {
   const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
   if (reason !== null)
     return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
-  const change = { state, alarmInMs, cancelAlarm, delete: deletes };
+  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, delete: deletes };
   return { ...replyResult(reply, maxReplyBytes), change };
 }
 function replyResult(value, maxBytes) {
@@ -10477,7 +10956,7 @@ class AttachedCluster extends RemoteCluster {
     this.attached = new AttachedMember({
       runtime,
       logger,
-      handlers: handlersWithNode(handlers, this),
+      handlers: handlersWithNode(handlers, this, this.parts),
       process: platform.worker || "client",
       calls: attachmentCallsOf(calls, shortcut ?? null)
     });
@@ -10542,9 +11021,13 @@ class AttachedCluster extends RemoteCluster {
     })
   };
 }
-function handlersWithNode(handlers, node) {
-  const { onSend, onBroadcast, onKey, keyStates = {}, onGap } = handlers;
-  const steps = new KeyStateRunner("attach: keyStates", keyStates, () => node);
+function handlersWithNode(handlers, node, { runtime: { clock }, logger }) {
+  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
+    node: () => node,
+    clock,
+    logger
+  });
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
@@ -11213,24 +11696,17 @@ function reasonOf2(thrown) {
     return thrown;
   return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
 }
-
-// src/portable/message-data.ts
-var utf84 = new TextDecoder("utf-8", { ignoreBOM: true });
-function textOf2(data) {
-  checkArguments("textOf", { data });
-  return decode(data);
+// src/portable/actor.ts
+function actor(declaration) {
+  checkedActor("actor", declaration);
+  return declaration;
 }
-function jsonOf(data) {
-  checkArguments("jsonOf", { data });
-  try {
-    return JSON.parse(decode(data));
-  } catch (cause) {
-    const message = "jsonOf: the data are not JSON: send JSON, or read them with textOf";
-    throw new HedgerowError("invalid_argument", message, { cause });
-  }
-}
-function decode(data) {
-  return typeof data === "string" ? data : utf84.decode(data);
+function method(...given) {
+  const [parameters, run] = given.length === 1 ? [[], given[0]] : given;
+  checkParameters("method", parameters);
+  if (typeof run !== "function")
+    throw usageError(`method: the last argument is ${kindOf(run)}: give a function`);
+  return Object.assign(run.bind(undefined), { parameters });
 }
 // src/portable/key-state.ts
 function keyState(handlers) {
@@ -11246,4 +11722,4 @@ var NODE = {
 var connect4 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
 var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
 // Annotate the CommonJS export names for ESM import in node:
-0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AddStatePrefixRequestSchema: null, AddStatePrefixResponseSchema: null, AlarmCountsRequestSchema: null, AlarmCountsResponseSchema: null, AlarmPhase: null, AlarmPhaseSchema: null, AlarmStatusSchema: null, AlarmsRequestSchema: null, AlarmsResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ChangeFeedRequestSchema: null, ChangeFeedResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FeedFailureSchema: null, FeedItemSchema: null, FeedItemsOpenedSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HandlerGapSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, LateAlarmCauseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, PrefixAlarmsSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PublishRequestSchema: null, PublishResponseSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, Rejected: null, RejectionSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RemoveStatePrefixRequestSchema: null, RemoveStatePrefixResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RetryAlarmsRequestSchema: null, RetryAlarmsResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillLimitsSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StateHandlerSchema: null, StateHandlersSchema: null, StatePrefixesRequestSchema: null, StatePrefixesResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepChangeSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StepInputSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, SubscribeRequestSchema: null, SubscribeResponseSchema: null, TaskFailuresSchema: null, TopicMessageSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchFeedRequestSchema: null, WatchFeedResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, keyState: null, silentLogger: null, textOf: null });
+0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AddStatePrefixRequestSchema: null, AddStatePrefixResponseSchema: null, AlarmCountsRequestSchema: null, AlarmCountsResponseSchema: null, AlarmPhase: null, AlarmPhaseSchema: null, AlarmStatusSchema: null, AlarmsRequestSchema: null, AlarmsResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ChangeFeedRequestSchema: null, ChangeFeedResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FeedFailureSchema: null, FeedItemSchema: null, FeedItemsOpenedSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HandlerGapSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, Integer: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, LateAlarmCauseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, PrefixAlarmsSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PublishRequestSchema: null, PublishResponseSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, Rejected: null, RejectionSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RemoveStatePrefixRequestSchema: null, RemoveStatePrefixResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RetryAlarmsRequestSchema: null, RetryAlarmsResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillLimitsSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StateHandlerSchema: null, StateHandlersSchema: null, StatePrefixesRequestSchema: null, StatePrefixesResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepChangeSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StepInputSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, SubscribeRequestSchema: null, SubscribeResponseSchema: null, TaskFailuresSchema: null, TopicMessageSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchFeedRequestSchema: null, WatchFeedResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, actor: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, keyState: null, method: null, silentLogger: null, textOf: null });

@@ -1,11 +1,83 @@
 /// <reference lib="esnext.disposable" />
-import { Bytes, KeyState, ClusterClient, RunInfo } from './client.js';
+import { ClusterMember, Bytes, KeyState, ClusterClient, RunInfo } from './client.js';
+
+/** The part of an actor that its callers need. */
+interface CallableActor<State extends object = object, Methods = unknown> {
+    readonly prefix: string;
+    readonly initial: State;
+    readonly methods: Methods;
+}
+/**
+ * The methods of an actor, as its callers see them. A call resolves once its step is stored. It throws `rejected` if the
+ * method throws `Rejected`, `invalid_argument` for a wrong argument, `no_handler` if the owner lacks the method, and
+ * the errors of `sendToOwner`. The type of the result is not checked at run time.
+ */
+type ActorCalls<Methods> = {
+    readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
+};
+
+interface OfflineActorOptions<State> {
+    /** `step.key` is the actor's prefix and this id. Default "offline". */
+    readonly id?: string | undefined;
+    /** The state at the start, in the current version. Fields that it lacks get their initial values. */
+    readonly state?: Partial<State> | undefined;
+    /**
+     * In place of `state`, the key's stored value, as JSON or as an object. It has version 1 unless its field
+     * `__hedgerow_version` names another, so it tests `migrate`.
+     */
+    readonly stored?: string | object | undefined;
+    /** The time at the start. Default: now. */
+    readonly time?: Date | undefined;
+    /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
+    readonly node?: Partial<ClusterMember> | undefined;
+}
+/** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
+interface OfflineActor<State, Methods> {
+    /** The actor's methods, with a caller's results and errors. As on a node, a call first fires a due alarm. */
+    readonly call: ActorCalls<Methods>;
+    /** A copy of the state; the initial state if none is stored. */
+    readonly state: State;
+    /** The stored JSON; null if there is none. */
+    readonly stored: string | null;
+    /** Time of the pending alarm; null if there is none. */
+    readonly alarmTime: Date | null;
+    /** The value of `step.time`. It stands still, except when you set it, `advance` or `ringAlarm`. */
+    time: Date;
+    /**
+     * Moves the time forward. An alarm that becomes due fires at the next call, or by `ringAlarm`.
+     *
+     * @example
+     * auction.advance(60_000);
+     */
+    advance(ms: number): void;
+    /**
+     * Moves the time to that of the alarm, if that is later, and runs `onAlarm`. Throws `not_found` without an alarm. After
+     * `handler_failed` the alarm stays.
+     *
+     * @example
+     * await auction.ringAlarm();
+     */
+    ringAlarm(): Promise<void>;
+}
+/**
+ * Returns an actor for unit tests, which needs no node. Its calls, results and state pass through JSON, as on a node.
+ * Throws `invalid_argument` for an invalid declaration or state.
+ *
+ * @example
+ * const auction = offlineActor(Auction);
+ * await auction.call.open(60);
+ * await auction.ringAlarm();
+ * console.log(auction.state.status);
+ */
+declare function offlineActor<State extends object, Methods>(declaration: CallableActor<State, Methods>, options?: OfflineActorOptions<NoInfer<State>>): OfflineActor<State, Methods>;
 
 interface OfflineKeyOptions<State extends object, Node = unknown> {
     /** The value of `step.key`. Default "offline". */
     readonly key?: string | undefined;
     /** The stored state at the start. Fields that it lacks get their initial values. Default: the key has no state. */
     readonly state?: Partial<State> | undefined;
+    /** The first value of the key's `time`. */
+    readonly time?: Date | undefined;
     /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
     readonly node?: Partial<Node> | undefined;
 }
@@ -15,6 +87,11 @@ interface OfflineKey<State extends object> {
     readonly state: State | null;
     /** The delay with which the pending alarm was set; null if there is none. It rings only by `ringAlarm`. */
     readonly alarmInMs: number | null;
+    /**
+     * The value of `step.time`. It follows `Date.now()` until you set it, and then stands still. `ringAlarm` moves it to the
+     * alarm's time, if that is later. Set it if the handler compares `step.time` with `step.alarmTime`.
+     */
+    time: Date;
     /**
      * Runs `onMessage`, stores its changes, and returns its reply. Throws what a sender would get: `rejected`, or
      * `handler_failed` with the handler's error as its `cause`.
@@ -118,5 +195,5 @@ interface TestNode extends AsyncDisposable {
  */
 declare function startNode(options?: TestNodeOptions): Promise<TestNode>;
 
-export { offlineKey, startNode };
-export type { OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };
+export { offlineActor, offlineKey, startNode };
+export type { OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };

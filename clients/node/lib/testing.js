@@ -1,6 +1,3 @@
-// src/testing/offline-key.ts
-import { HedgerowError as HedgerowError2 } from "#client";
-
 // src/errors.ts
 import { Code } from "@connectrpc/connect";
 var ERROR_CODES = {
@@ -137,6 +134,168 @@ function messageOf(thrown) {
     return "an object that cannot be printed";
   }
 }
+function errorFields(thrown) {
+  const { code, message } = HedgerowError.from(thrown);
+  return { code, error: message };
+}
+
+// src/runtime/value-kinds.ts
+function isObject(given) {
+  return typeof given === "object" && given !== null && !Array.isArray(given);
+}
+function isBytes(given) {
+  return ArrayBuffer.isView(given) && Reflect.get(given, Symbol.toStringTag) === "Uint8Array";
+}
+function kindOf(given) {
+  if (given === null || given === undefined || Number.isNaN(given))
+    return String(given);
+  if (Array.isArray(given))
+    return "an array";
+  return typeof given === "object" ? "an object" : `a ${typeof given}`;
+}
+
+// src/api/checks/arguments.ts
+var isText = (given) => typeof given === "string";
+var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
+var TEXT = ["a string", isText];
+var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText)];
+var YES_NO = ["true or false", (given) => typeof given === "boolean"];
+var NUMBER = ["a number", isNumber];
+var MILLISECONDS = ["a number of milliseconds", isNumber];
+var CALLBACK = ["a function", (given) => typeof given === "function"];
+var KINDS = {
+  addresses: TEXTS,
+  attempts: NUMBER,
+  background: YES_NO,
+  catchUp: YES_NO,
+  change: CALLBACK,
+  cron: TEXT,
+  cursor: TEXT,
+  data: ["a string or a Uint8Array", (given) => typeof given === "string" || isBytes(given)],
+  delete: TEXTS,
+  detached: YES_NO,
+  directWrite: YES_NO,
+  diskBytes: NUMBER,
+  ephemeral: YES_NO,
+  expiryMs: MILLISECONDS,
+  fence: [
+    "{ name, token } of a held lock, two strings; permits and broadcasts have no fence",
+    (given) => isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token"))
+  ],
+  fromId: TEXT,
+  graceMs: MILLISECONDS,
+  id: TEXT,
+  if: ["an array of { key, version }", isObjectArray],
+  ifVersion: TEXT,
+  initial: YES_NO,
+  input: [
+    "an iterable of strings and Uint8Arrays, such as an array or an async generator",
+    (given) => typeof given === "object" && given !== null && !isBytes(given) && ((Symbol.asyncIterator in given) || (Symbol.iterator in given))
+  ],
+  job: CALLBACK,
+  key: TEXT,
+  label: TEXT,
+  leaseMs: MILLISECONDS,
+  limit: ["a whole number", Number.isSafeInteger],
+  memoryBytes: NUMBER,
+  metadata: [
+    "an object of strings",
+    (given) => isObject(given) && Object.values(given).every(isText)
+  ],
+  name: TEXT,
+  noAppend: YES_NO,
+  observer: CALLBACK,
+  onChange: CALLBACK,
+  onError: CALLBACK,
+  onlySendTo: TEXTS,
+  openMetrics: YES_NO,
+  owner: TEXT,
+  pageToken: TEXT,
+  participantsOnly: YES_NO,
+  prefix: TEXT,
+  put: ["an array of { key, value }", isObjectArray],
+  retries: NUMBER,
+  signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
+  skipSelf: YES_NO,
+  state: [
+    '"viewer", "participant" or "terminating"',
+    (given) => given === "viewer" || given === "participant" || given === "terminating"
+  ],
+  task: CALLBACK,
+  timeoutMs: MILLISECONDS,
+  timeZone: TEXT,
+  to: TEXT,
+  token: TEXT,
+  topic: TEXT,
+  transaction: ["an object with if, put, delete", isObject],
+  ttl: [
+    'a text such as "30s", or a number of milliseconds',
+    (given) => isText(given) || isNumber(given)
+  ],
+  value: TEXT,
+  version: TEXT,
+  work: CALLBACK
+};
+var CALL = ["timeoutMs", "signal"];
+var PREFIX_DELETE = [...CALL, "directWrite", "fence"];
+var TRANSACTION = [...PREFIX_DELETE, "id"];
+var DELETE = [...TRANSACTION, "ifVersion"];
+var LOCK = ["leaseMs", "label"];
+var OPTIONS_OF = {
+  call: CALL,
+  put: [...DELETE, "noAppend", "ttl", "ephemeral"],
+  update: [...CALL, "directWrite", "fence", "ttl", "ephemeral"],
+  get: [...CALL, "limit"],
+  getPage: [...CALL, "limit", "pageToken"],
+  keys: [...CALL, "limit", "pageToken", "prefix"],
+  mirror: [...CALL, "onChange", "onError", "background"],
+  sendToLeader: [...CALL, "retries"],
+  broadcast: [...CALL, "skipSelf", "onlySendTo"],
+  streamToLeader: [...CALL, "metadata"],
+  streamBroadcast: [...CALL, "metadata", "skipSelf", "onlySendTo"],
+  lock: LOCK,
+  withLock: [...LOCK, ...CALL],
+  locks: [...CALL, "name"],
+  revokeLock: [...CALL, "token"],
+  stepDown: [...CALL, "to", "token"],
+  acquirePermit: [...CALL, "owner", "detached"],
+  spill: ["memoryBytes", "diskBytes", "expiryMs"],
+  schedule: ["timeZone", "attempts", "retries", "timeoutMs", "catchUp", "graceMs"],
+  metrics: ["openMetrics"],
+  observe: ["participantsOnly", "initial"],
+  observeOwned: ["initial"]
+};
+function checkArguments(method, given, options, known = []) {
+  for (const name in given)
+    checkKind(method, name, given[name]);
+  if (options === undefined)
+    return;
+  const names = () => known.join(", ");
+  if (!isObject(options)) {
+    throw usageError(`${method}: options are ${kindOf(options)}: give an object with ${names()}`);
+  }
+  for (const name in options) {
+    if (!known.includes(name)) {
+      throw usageError(`${method}: no option ${JSON.stringify(name)}: there are ${names()}`);
+    }
+    const value = Reflect.get(options, name);
+    if (value !== undefined)
+      checkKind(method, name, value);
+  }
+}
+function checkKind(method, name, given) {
+  const [fix, is] = KINDS[name];
+  if (is(given))
+    return;
+  const example = name === "data" && isJsonContainer(given) ? ", such as JSON.stringify(data)" : "";
+  throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}${example}`);
+}
+function isJsonContainer(given) {
+  return Array.isArray(given) || Object.prototype.toString.call(given) === "[object Object]";
+}
+function isObjectArray(given) {
+  return Array.isArray(given) && given.every(isObject);
+}
 
 // src/limits.ts
 var MAX_KEY_BYTES = 4096;
@@ -172,75 +331,345 @@ function tooLargeError(what, bytes, maxBytes) {
   return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
 }
 
-// src/api/step-runner.ts
-var DEFAULT_ALARM_TIMEOUT_MS = 30000;
-
-// src/runtime/value-kinds.ts
-function isObject(given) {
-  return typeof given === "object" && given !== null && !Array.isArray(given);
+// src/portable/actor-arguments.ts
+var INVALID_CALL = "hedgerow.invalid_call";
+var UNKNOWN_METHOD = "hedgerow.unknown_method";
+var Integer = {
+  "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
+};
+var BUILT_IN = new Map([
+  [String, validatorOf("a string", (value) => typeof value === "string")],
+  [Number, validatorOf("a number", Number.isFinite)],
+  [Boolean, validatorOf("a boolean", (value) => typeof value === "boolean")]
+]);
+function validatorOf(expected, fits) {
+  return (value) => fits(value) ? { value } : { issues: [{ message: `expected ${expected}, got ${kindOf(value)}` }] };
 }
-function isBytes(given) {
-  return ArrayBuffer.isView(given) && Reflect.get(given, Symbol.toStringTag) === "Uint8Array";
-}
-function kindOf(given) {
-  if (given === null || given === undefined || Number.isNaN(given))
-    return String(given);
-  if (Array.isArray(given))
-    return "an array";
-  return typeof given === "object" ? "an object" : `a ${typeof given}`;
-}
-
-// src/portable/handler-node.ts
-function addNode(context, node) {
-  return Object.defineProperty(context, "node", { value: node });
-}
-
-// src/portable/reply-bytes.ts
-var utf8 = new TextEncoder;
-function replyBytesOf(reply) {
-  if (isBytes(reply))
-    return new Uint8Array(reply);
-  if (reply === undefined || typeof reply === "string")
-    return utf8.encode(reply ?? "");
-  const fix = "return a string, a Uint8Array or nothing";
-  throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+function checkParameters(what, given) {
+  const fix = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+  if (!Array.isArray(given))
+    throw usageError(`${what}: the parameters are ${kindOf(given)}: give an array of ${fix}`);
+  const index = given.findIndex((each) => !BUILT_IN.has(each) && typeof each?.["~standard"]?.validate !== "function");
+  if (index >= 0)
+    throw usageError(`${what}: parameter ${index + 1} has no type: give ${fix}`);
 }
 
-// src/portable/state-json.ts
-var MAX_STATE_BYTES = 64 * 1024;
+class ArgumentChecker {
+  method;
+  #validators;
+  constructor(method, parameters) {
+    this.method = method;
+    this.#validators = parameters.map((parameter) => {
+      const builtIn = BUILT_IN.get(parameter);
+      return builtIn ?? ((value) => parameter["~standard"].validate(value));
+    });
+  }
+  check(args, checked = []) {
+    const validators = this.#validators;
+    if (args.length > validators.length)
+      throw this.#countError(args);
+    while (checked.length < validators.length) {
+      const result = validators[checked.length](args[checked.length]);
+      if ("then" in result)
+        return result.then((settled) => this.check(args, this.#add(settled, args, checked)));
+      this.#add(result, args, checked);
+    }
+    return checked;
+  }
+  #add(result, args, checked) {
+    if (!result.issues) {
+      checked.push(result.value);
+      return checked;
+    }
+    if (checked.length >= args.length)
+      throw this.#countError(args);
+    const problem = describeIssue(result.issues[0]);
+    throw new Rejected(INVALID_CALL, `${this.method}: argument ${checked.length + 1}${problem}`);
+  }
+  #countError({ length }) {
+    const count = this.#validators.length;
+    const expected = count === 1 ? "1 argument" : `${count} arguments`;
+    return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
+  }
+}
+function describeIssue(issue) {
+  const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
+  const field = path.length === 0 ? "" : `, field ${JSON.stringify(path.join("."))}`;
+  return `${field}: ${issue?.message ?? "its schema refuses it"}`;
+}
+
+// src/runtime/abort.ts
+var followers = new WeakMap;
+var checks = new WeakMap;
+function checkedProperty(name) {
+  return {
+    configurable: true,
+    get() {
+      checks.get(this)?.();
+      return Reflect.get(Object.getPrototypeOf(this), name, this);
+    }
+  };
+}
+var CHECKED_PROPERTIES = {
+  aborted: checkedProperty("aborted"),
+  reason: checkedProperty("reason"),
+  throwIfAborted: {
+    configurable: true,
+    writable: true,
+    value() {
+      if (this.aborted)
+        throw this.reason;
+    }
+  }
+};
+
+// src/runtime/iteration.ts
+var LEFT = new HedgerowError("canceled", "the caller has left the loop");
+
+// src/portable/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
 var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 var PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
+function parseJsonObject(text) {
+  try {
+    const value = JSON.parse(text);
+    return isObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+function unlessTooDeep(walk, fail) {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail("is nested too deeply") : error;
+  }
+}
+function faithfulJson(value, fail, onLost) {
+  if (isPlainScalar(value))
+    return JSON.stringify(value);
+  const encode = () => {
+    const misfit = misfitOf(value, { parents: [], path: [], onLost });
+    if (misfit !== null)
+      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(value);
+  };
+  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+}
+function checkIntegers(text, parsed, fail, field) {
+  if (!MANY_DIGITS.test(text))
+    return;
+  const failDeep = (problem) => fail(`${problem}: use fewer levels`);
+  const rounded = unlessTooDeep(() => roundedInteger(text, parsed, field), failDeep);
+  if (rounded !== null)
+    throw fail(`${describe(rounded)}: store that number as a string`);
+}
+function isPlainScalar(value) {
+  const type = typeof value;
+  return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
+}
+function misfitOf(value, walk) {
+  const { parents, path, onLost } = walk;
+  if (typeof value !== "object" || value === null)
+    return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
+  if (parents.includes(value))
+    return { path, kind: "a cycle" };
+  const isArray = Array.isArray(value);
+  if (!isArray && !isPlain(value))
+    return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
+  parents.push(value);
+  for (const name of isArray ? value.keys() : Object.keys(value)) {
+    const field = value[name];
+    if (isPlainScalar(field) || field === undefined && !isArray)
+      continue;
+    path.push(name);
+    const misfit = misfitOf(field, walk);
+    if (misfit !== null)
+      return misfit;
+    path.pop();
+  }
+  parents.pop();
+  if (!isArray || Object.values(value).length === value.length)
+    return null;
+  onLost?.(pathText(path));
+  return onLost ? null : { path, kind: "an array with a named property" };
+}
+function isPlain(value) {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+function roundedInteger(text, parsed, field) {
+  const isRounded = (token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+  const quoted = text.replace(STRING_OR_NUMBER, (token) => isRounded(token) ? '""' : token);
+  if (quoted === text)
+    return null;
+  const partOf = (whole) => field === undefined ? whole : { [field]: whole[field] };
+  const path = firstDifference(partOf(parsed), partOf(JSON.parse(quoted)));
+  return path && { path, kind: "an integer that JavaScript would round" };
+}
+function firstDifference(first, second) {
+  if (typeof first !== "object" || first === null)
+    return first === second ? null : [];
+  for (const [name, value] of Object.entries(first)) {
+    const path = firstDifference(value, second[name]);
+    if (path !== null)
+      return [name, ...path];
+  }
+  return null;
+}
+function describe({ path, kind }) {
+  return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
+}
+function quotePath(path) {
+  return JSON.stringify(pathText(path));
+}
+function pathText(path) {
+  return path.join(".").slice(0, MAX_PATH_CHARACTERS);
+}
+
+// src/portable/actor-dispatch.ts
+var utf8 = new TextDecoder("utf-8", { fatal: true });
+var NO_ARGUMENTS = [];
+function dispatcherOf(methods) {
+  const byName = new Map(Object.entries(methods).map(([name, method]) => [name, dispatchOf(name, method)]));
+  return (state, data, step) => {
+    const { method, args } = decodeCall(data);
+    const dispatch = byName.get(method);
+    if (dispatch !== undefined)
+      return dispatch(state, step, args);
+    const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
+    throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
+  };
+}
+function dispatchOf(name, method) {
+  const checker = new ArgumentChecker(name, method.parameters);
+  const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
+  const encode = (result) => faithfulJson(result ?? null, fail);
+  const run = (state, step, args) => {
+    const result = method(state, step, ...args);
+    return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
+  };
+  return (state, step, given) => {
+    const args = checker.check(given);
+    return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
+  };
+}
+function isThenable(value) {
+  return typeof value?.then === "function";
+}
+function decodeCall(data) {
+  const text = textOrNull(data);
+  const call = text === null ? null : parseJsonObject(text);
+  const method = call?.method;
+  const args = call?.args ?? NO_ARGUMENTS;
+  if (text === null || typeof method !== "string" || !Array.isArray(args)) {
+    const fix = 'send JSON such as {"method":"add","args":[1]}';
+    throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
+  }
+  checkIntegers(text, call, invalidCall, "args");
+  return { method, args };
+}
+function invalidCall(problem) {
+  return new Rejected(INVALID_CALL, `the call ${problem}`);
+}
+function textOrNull(data) {
+  try {
+    return utf8.decode(data);
+  } catch {
+    return null;
+  }
+}
+
+// src/api/step-runner.ts
+var DEFAULT_ALARM_TIMEOUT_MS = 30000;
+
+// src/portable/state-version.ts
+var VERSION_FIELD = "__hedgerow_version";
+var MAX_STATE_VERSION = 999999999;
+function versionOfFields(state) {
+  const version = state?.[VERSION_FIELD];
+  return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
+}
+function newerStateError(key, stored, handler) {
+  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
+  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+}
+
+// src/portable/state-json.ts
+var MAX_STATE_BYTES = 64 * 1024;
+var REPAIR_FIX = "put a valid state, or delete the key";
+var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 
 class StateJson {
+  initialFields;
   #initial;
   #kinds;
-  constructor(what, initial) {
-    this.#initial = checkedStateJson(what, initial);
+  #names;
+  #migrate;
+  version;
+  constructor(what, { initial, version = 1, migrate }, initialFields) {
+    this.initialFields = initialFields;
+    this.#initial = checkedStateJson(what, initial, version);
     const fields = Object.entries(JSON.parse(this.#initial));
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
+    this.#names = new Set(Object.keys(initial));
+    this.#migrate = migrate;
+    this.version = version;
   }
-  decode(key, stored) {
+  decode(key, stored, warnings) {
     if (stored === null)
       return JSON.parse(this.#initial);
-    const fail = (problem, fix = "put a valid state, or delete the key") => stateError("the stored state", key, `${problem}: ${fix}`);
-    const state = parseJsonObject(stored);
+    const fail = (problem) => stateError("the stored state", key, problem);
+    let state = parseJsonObject(stored);
     if (state === null)
-      throw fail("is no JSON object");
-    const rounded = MANY_DIGITS.test(stored) ? unlessTooDeep(() => roundedInteger(stored, state), fail) : null;
-    if (rounded !== null)
-      throw fail(describe(rounded), "store that number as a string");
+      throw fail(`is no JSON object: ${REPAIR_FIX}`);
+    const version = versionOfFields(state);
+    if (version > this.version)
+      throw newerStateError(key, version, this.version);
+    checkIntegers(stored, state, fail);
+    if (VERSION_FIELD in state)
+      delete state[VERSION_FIELD];
+    if (version < this.version)
+      state = this.#migrated(key, state, version);
     const changed = this.#changedKind(state);
     if (changed !== null)
-      throw fail(changed);
-    return this.#missingField(state) === undefined ? state : { ...JSON.parse(this.#initial), ...state };
+      throw fail(`${changed}: ${REPAIR_FIX}`);
+    const isComplete = this.#missingField(state) === undefined;
+    if (warnings && this.version === 1 && (this.initialFields === "all" || !isComplete)) {
+      for (const name in state) {
+        if (!this.#names.has(name))
+          warnings.unknownField(key, pathText([name]));
+      }
+    }
+    return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
   }
-  encodeChanged(key, state, before) {
+  #migrated(key, stored, from) {
+    const what = `the migration from version ${from}`;
+    let result;
+    try {
+      result = this.#migrate?.(stored, from);
+    } catch (cause) {
+      throw stateError(what, key, `has failed: ${messageOf(cause)}`, cause);
+    }
+    const fail = (problem) => stateError(`the result of ${what}`, key, problem);
+    if (!isObject(result))
+      throw fail(`is ${kindOf(result)}: return the new state`);
+    const state = JSON.parse(faithfulJson(result, fail));
+    if (VERSION_FIELD in state)
+      throw fail(OWN_VERSION);
+    const changed = this.#changedKind(state);
+    if (changed !== null)
+      throw fail(`${changed}: correct migrate`);
+    return state;
+  }
+  encodeChanged(key, state, before, warnings) {
     const fail = (problem) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail);
+    const json = faithfulJson(state, fail, (field) => warnings?.lostProperty(key, field));
     if (json === before)
       return;
+    if (VERSION_FIELD in state)
+      throw fail(OWN_VERSION);
     const missing = this.#missingField(state);
     if (missing !== undefined) {
       const problem = `lacks the field ${quotePath([missing])}, which would get its initial value`;
@@ -249,8 +678,9 @@ class StateJson {
     const changed = this.#changedKind(state);
     if (changed !== null)
       throw fail(`${changed}: keep the field's kind, or start it as null`);
-    checkSize(state, json, fail);
-    return json;
+    const text = withVersion(json, this.version);
+    checkSize(state, text, fail);
+    return text;
   }
   #missingField(state) {
     for (const name of this.#kinds.keys()) {
@@ -270,40 +700,25 @@ class StateJson {
     return null;
   }
 }
-function checkedStateJson(what, state) {
+function checkedStateJson(what, state, version = 1) {
   const fail = (problem) => usageError(`${what} ${problem}`);
   if (!isObject(state))
     throw fail(`is ${kindOf(state)}: give an object, such as { count: 0 }`);
-  const json = faithfulJson(state, fail);
-  checkSize(state, json, fail);
+  if (VERSION_FIELD in state)
+    throw fail(OWN_VERSION);
+  const json = faithfulJson(state, fail, () => {});
+  checkSize(state, withVersion(json, version), fail);
   return json;
 }
-function stateError(what, key, problem) {
-  return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`);
+function stateError(what, key, problem, cause) {
+  return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`, {
+    cause
+  });
 }
-function parseJsonObject(text) {
-  try {
-    const value = JSON.parse(text);
-    return isObject(value) ? value : null;
-  } catch {
-    return null;
-  }
-}
-function unlessTooDeep(walk, fail) {
-  try {
-    return walk();
-  } catch (error) {
-    throw error instanceof RangeError ? fail("is nested too deeply") : error;
-  }
-}
-function faithfulJson(state, fail) {
-  const encode = () => {
-    const misfit = misfitOf(state, []);
-    if (misfit !== null)
-      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-    return JSON.stringify(state);
-  };
-  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+function withVersion(json, version) {
+  if (version === 1)
+    return json;
+  return `{"${VERSION_FIELD}":${version}${json === "{}" ? "" : ","}${json.slice(1)}`;
 }
 function checkSize(state, json, fail) {
   if (!exceeds(json, MAX_STATE_BYTES))
@@ -312,144 +727,25 @@ function checkSize(state, json, fail) {
   const problem = `is ${Buffer.byteLength(json)} bytes, the limit is ${MAX_STATE_BYTES}`;
   throw fail(`${problem}: shorten its largest field, ${quotePath([largest.name])}`);
 }
-function misfitOf(value, parents) {
-  if (value === null || typeof value === "string" || typeof value === "boolean")
-    return null;
-  if (typeof value === "number")
-    return Number.isFinite(value) ? null : { path: [], kind: String(value) };
-  if (typeof value !== "object")
-    return { path: [], kind: kindOf(value) };
-  if (parents.includes(value))
-    return { path: [], kind: "a cycle" };
-  const isArray = Array.isArray(value);
-  if (!isArray && !isPlain(value))
-    return { path: [], kind: `an instance of ${value.constructor?.name || "a class"}` };
-  parents.push(value);
-  for (const name of isArray ? value.keys() : Object.keys(value)) {
-    const field = value[name];
-    const misfit = field === undefined && !isArray ? null : misfitOf(field, parents);
-    if (misfit !== null)
-      return { ...misfit, path: [String(name), ...misfit.path] };
-  }
-  parents.pop();
-  return null;
-}
-function isPlain(value) {
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-function roundedInteger(text, state) {
-  const isRounded = (token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
-  const quoted = text.replace(STRING_OR_NUMBER, (token) => isRounded(token) ? '""' : token);
-  const path = quoted === text ? null : firstDifference(state, JSON.parse(quoted));
-  return path && { path, kind: "an integer that JavaScript would round" };
-}
-function firstDifference(first, second) {
-  if (typeof first !== "object" || first === null)
-    return first === second ? null : [];
-  for (const [name, value] of Object.entries(first)) {
-    const path = firstDifference(value, second[name]);
-    if (path !== null)
-      return [name, ...path];
-  }
-  return null;
-}
-function describe({ path, kind }) {
-  return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
-}
-function quotePath(path) {
-  return JSON.stringify(path.join(".").slice(0, MAX_PATH_CHARACTERS));
-}
 
-// src/portable/run-step.ts
-var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
+// src/portable/checked-key-state.ts
 var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 var MAX_CONCURRENT_ALARMS = 192;
-var FIELDS = [
-  "initial",
-  "onMessage",
+var STATE_OPTIONS = [
   "onAlarm",
   "alarmTimeoutMs",
-  "maxConcurrentAlarms"
+  "maxConcurrentAlarms",
+  "version",
+  "migrate"
 ];
-
-class KeyStateRunner {
-  node;
-  #byPrefix;
-  constructor(what, keyStates, node) {
-    this.node = node;
-    this.#byPrefix = checkedKeyStates(what, keyStates);
-  }
-  get prefixes() {
-    return [...this.#byPrefix.keys()];
-  }
-  alarmTimeoutMs(prefix) {
-    return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
-  }
-  maxConcurrentAlarms(prefix) {
-    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
-  }
-  async run(request, context) {
-    const { prefix, data, state: stored } = request;
-    const keyState = this.#byPrefix.get(prefix);
-    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
-      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
-    const { handlers, json } = keyState;
-    const state = json.decode(context.key, stored);
-    const before = JSON.stringify(state);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null);
-    const step = addNode(stepOf(request, context, calls), this.node());
-    let returned;
-    try {
-      if (data === null)
-        await handlers.onAlarm?.(state, step);
-      else
-        returned = await handlers.onMessage(state, data, step);
-    } catch (cause) {
-      if (data !== null || !isRejected(cause))
-        throw cause;
-      throw new HedgerowError("handler_failed", cause.message, { cause });
-    } finally {
-      calls.end();
-    }
-    const reply = replyBytesOf(returned);
-    const { change } = calls;
-    if (change.delete)
-      return { reply, delete: true };
-    const needsState = stored === null && change.alarmInMs !== undefined;
-    const changed = json.encodeChanged(context.key, state, needsState ? null : before);
-    return { reply, ...change, ...changed !== undefined && { state: changed } };
-  }
-}
-function checkedKeyStates(what, given) {
-  if (!isObject(given) || Symbol.iterator in given) {
-    const kind = isObject(given) ? "a collection" : kindOf(given);
-    throw usageError(`${what} is ${kind}: give an object such as { "games/": keyState(…) }`);
-  }
-  const checked = new Map;
-  for (const [prefix, handlers] of Object.entries(given)) {
-    checkFilled(`${what}: a prefix`, prefix, MAX_KEY_BYTES);
-    for (const other of checked.keys()) {
-      if (!other.startsWith(prefix) && !prefix.startsWith(other))
-        continue;
-      const problem = `the prefixes ${JSON.stringify(other)} and ${JSON.stringify(prefix)} overlap`;
-      throw usageError(`${what}: ${problem}: let neither begin with the other`);
-    }
-    checked.set(prefix, checkedKeyState(`${what}[${JSON.stringify(prefix)}]`, handlers));
-  }
-  return checked;
-}
-function checkedKeyState(what, given) {
+function checkedKeyState(what, given, initialFields = "required") {
   if (!isObject(given))
     throw usageError(`${what} is ${kindOf(given)}: give keyState({ initial, onMessage })`);
-  const unknown = Object.keys(given).find((name) => !FIELDS.includes(name));
-  if (unknown !== undefined) {
-    const names = FIELDS.join(", ");
-    throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names}`);
-  }
+  checkOptionNames(what, given, ["initial", "onMessage", ...STATE_OPTIONS]);
   const handlers = given;
-  const { initial, onMessage, onAlarm, alarmTimeoutMs } = handlers;
-  const json = new StateJson(`${what}.initial`, initial);
+  const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
+  checkVersion(what, handlers);
+  const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
@@ -476,42 +772,232 @@ function checkAlarmLimit(what, handlers) {
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
     throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
 }
-function noStepHandlerError(prefix, missing) {
-  const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
-  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+function checkVersion(what, { version = 1, migrate }) {
+  if (!Number.isInteger(version) || version < 1 || version > MAX_STATE_VERSION)
+    throw usageError(`${what}.version is invalid: give a whole number from 1 to ${MAX_STATE_VERSION}`);
+  if (version === 1 && migrate !== undefined)
+    throw usageError(`${what}.migrate has no effect without a version above 1: add one, or drop it`);
+  if (version > 1 && typeof migrate !== "function") {
+    const fix = `give a function that turns an older state into one of version ${version}`;
+    throw usageError(`${what}.migrate is ${kindOf(migrate)}: ${fix}`);
+  }
 }
-function stepOf({ data, alarmAt }, context, calls) {
-  return {
-    key: context.key,
-    attempt: context.attempt,
-    get signal() {
-      return context.signal;
-    },
-    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
-    setAlarm: (delayMs) => calls.setAlarm(delayMs),
-    cancelAlarm: () => calls.cancelAlarm(),
-    delete: () => calls.delete()
+function checkOptionNames(what, given, names) {
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown === undefined)
+    return;
+  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
+}
+
+// src/portable/checked-actor.ts
+var RESERVED_NAMES = [
+  "key",
+  "state",
+  "watch",
+  "with",
+  "then",
+  "toJSON",
+  "onAlarm",
+  "constructor",
+  "toString",
+  "valueOf",
+  "__proto__"
+];
+var checkedActors = new WeakMap;
+function checkedActor(what, given) {
+  if (!isObject(given))
+    throw usageError(`${what}: the actor is ${kindOf(given)}: give actor({ prefix, initial, methods })`);
+  const known = checkedActors.get(given);
+  if (known !== undefined)
+    return known;
+  checkOptionNames(what, given, ["prefix", "initial", "methods", ...STATE_OPTIONS]);
+  const { prefix, methods, ...options } = given;
+  if (typeof prefix !== "string")
+    throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
+  checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
+  checkMethods(`${what}.methods`, methods);
+  const keyState = checkedKeyState(what, { ...options, onMessage: dispatcherOf(methods) }, "all");
+  const checked = { ...keyState, prefix, methodNames: Object.keys(methods) };
+  checkedActors.set(given, checked);
+  return checked;
+}
+function checkMethods(what, methods) {
+  const example = "method([String], (state, step, text) => …)";
+  if (!isObject(methods) || Object.keys(methods).length === 0)
+    throw usageError(`${what} has no method: give an object such as { say: ${example} }`);
+  for (const [name, method] of Object.entries(methods)) {
+    if (RESERVED_NAMES.includes(name))
+      throw usageError(`${what}: the name ${name} is reserved: rename the method`);
+    if (typeof method !== "function" || !("parameters" in method))
+      throw usageError(`${what}.${name} declares no parameters: give ${example}`);
+    checkParameters(`${what}.${name}`, method.parameters);
+  }
+}
+
+// src/portable/message-data.ts
+var utf82 = new TextDecoder("utf-8", { ignoreBOM: true });
+function textOf(data) {
+  checkArguments("textOf", { data });
+  return decode(data);
+}
+function decode(data) {
+  return typeof data === "string" ? data : utf82.decode(data);
+}
+
+// src/portable/actor-handle.ts
+function actorKey(what, { prefix }, id) {
+  if (typeof id !== "string" || id === "")
+    throw usageError(`${what}: the id is ${id === "" ? "empty" : kindOf(id)}: give a string`);
+  checkKey(prefix + id);
+  return prefix + id;
+}
+function actorCalls({ methodNames }, key, send) {
+  const calls = {};
+  for (const method of methodNames)
+    calls[method] = (...args) => call(key, method, args, send);
+  return calls;
+}
+async function call(key, method, args, send) {
+  while (args.length > 0 && args.at(-1) === undefined)
+    args.pop();
+  const encoded = args.map((value, index) => faithfulJson(value, (problem) => usageError(`${method}: argument ${index + 1} ${problem}`)));
+  let reply;
+  try {
+    reply = await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
+  } catch (error) {
+    throw callerError(key, error);
+  }
+  return decodeReply(key, method, textOf(reply) || "null");
+}
+function callerError(key, error) {
+  const rejection = HedgerowError.is(error, "rejected") ? error.rejection : undefined;
+  if (rejection?.code !== INVALID_CALL && rejection?.code !== UNKNOWN_METHOD)
+    return error;
+  const code = rejection.code === INVALID_CALL ? "invalid_argument" : "no_handler";
+  return new HedgerowError(code, `the actor ${JSON.stringify(key)}: ${rejection.text}`);
+}
+function decodeReply(key, method, text) {
+  const fail = (problem) => {
+    const step = `the step of ${JSON.stringify(key)} was stored`;
+    return new HedgerowError("handler_failed", `${step}, but the reply of ${method} ${problem}`);
   };
+  let result;
+  try {
+    result = JSON.parse(text);
+  } catch {
+    throw fail("is not JSON: let an actor serve this prefix");
+  }
+  checkIntegers(text, result, fail);
+  return result;
 }
+
+// src/testing/memory-key.ts
+import { HedgerowError as HedgerowError2 } from "#client";
+
+// src/observe/format.ts
+function withFields(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+};
+
+// src/portable/field-warnings.ts
+var MAX_FIELDS = 100;
+
+class FieldWarnings {
+  prefix;
+  logger;
+  #warned = new Set;
+  constructor(prefix, logger) {
+    this.prefix = prefix;
+    this.logger = logger;
+  }
+  unknownField(key, field) {
+    const fix = "add it there, or after a rename or removal declare a version and migrate";
+    this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
+  }
+  lostProperty(key, field) {
+    const problem = "a step has given an array a named property, which is not stored";
+    this.#warn(key, field, `${problem}: use an object for this field`);
+  }
+  #warn(key, field, message) {
+    if (this.#warned.has(field) || this.#warned.size >= MAX_FIELDS)
+      return;
+    this.#warned.add(field);
+    this.logger.warn(message, { prefix: this.prefix, key, field });
+  }
+}
+
+// src/portable/handler-node.ts
+function addNode(context, node) {
+  return Object.defineProperty(context, "node", { value: node });
+}
+
+// src/portable/reply-bytes.ts
+var utf83 = new TextEncoder;
+function replyBytesOf(reply) {
+  if (isBytes(reply))
+    return new Uint8Array(reply);
+  if (reply === undefined || typeof reply === "string")
+    return utf83.encode(reply ?? "");
+  const fix = "return a string, a Uint8Array or nothing";
+  throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+}
+
+// src/portable/step-calls.ts
+var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
   handlesAlarm;
+  timeMs;
   change = {};
   #phase = "running";
-  constructor(handlesAlarm) {
+  constructor(handlesAlarm, timeMs) {
     this.handlesAlarm = handlesAlarm;
+    this.timeMs = timeMs;
   }
   setAlarm(delayMs) {
-    this.#checkRunning("setAlarm");
-    if (!this.handlesAlarm)
-      throw usageError("setAlarm: the state has no onAlarm: add one");
-    if (this.change.delete)
-      throw usageError("setAlarm: the step has deleted the key: drop one of the two calls");
+    this.#checkMaySetAlarm("setAlarm");
     if (!Number.isFinite(delayMs) || delayMs > MAX_ALARM_DELAY_MS) {
       const fix = "give a delay, not a time, in milliseconds and of at most 50 years";
       throw usageError(`setAlarm: the delay is invalid: ${fix}`);
     }
     this.change = { alarmInMs: Math.max(0, delayMs) };
+  }
+  setAlarmAt(time) {
+    this.#checkMaySetAlarm("setAlarmAt");
+    const alarmAtMs = millisecondsOf(time);
+    const delayMs = alarmAtMs - this.timeMs;
+    if (!(delayMs <= MAX_ALARM_DELAY_MS))
+      throw usageError("setAlarmAt: the time is invalid: give a Date at most 50 years ahead");
+    this.change = { alarmAtMs, alarmInMs: Math.max(0, delayMs) };
   }
   cancelAlarm() {
     this.#checkRunning("cancelAlarm");
@@ -525,92 +1011,183 @@ class StepCalls {
   end() {
     this.#phase = "ended";
   }
+  #checkMaySetAlarm(method) {
+    this.#checkRunning(method);
+    if (!this.handlesAlarm)
+      throw usageError(`${method}: the state has no onAlarm: add one`);
+    if (this.change.delete)
+      throw usageError(`${method}: the step has deleted the key: drop one of the two calls`);
+  }
   #checkRunning(method) {
     if (this.#phase === "ended")
       throw usageError(`${method}: the step has ended: call it before the handler returns`);
   }
 }
-
-// src/testing/offline-key.ts
-var OFFLINE = "offline";
-function offlineKey(handlers, options = {}) {
-  const { key = OFFLINE, state, node = missingNode(), ...others } = options;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    throw new TypeError(`offlineKey: no option "${unknown}": there are key, state, node`);
-  if (typeof key !== "string")
-    throw new TypeError(`offlineKey: key is ${kindOf(key)}: give a string`);
-  checkKey(key);
-  const { json } = checkedKeyState("offlineKey: handlers", handlers);
-  const runner = new KeyStateRunner("offlineKey", { [OFFLINE]: handlers }, () => node);
-  const stored = state === undefined ? null : checkedStateJson("offlineKey: state", state);
-  return new MemoryKey(key, runner, json, stored);
+function millisecondsOf(date) {
+  const isDate = Object.prototype.toString.call(date) === "[object Date]";
+  return isDate ? date.getTime() : Number.NaN;
 }
 
-class MemoryKey {
-  key;
-  runner;
-  json;
-  stored;
-  #alarm = null;
-  #lastStep = Promise.resolve();
-  constructor(key, runner, json, stored) {
-    this.key = key;
-    this.runner = runner;
-    this.json = json;
-    this.stored = stored;
+// src/portable/run-step.ts
+class KeyStateRunner {
+  options;
+  #byPrefix = new Map;
+  constructor(byPrefix, options) {
+    this.options = options;
+    for (const [prefix, checked] of byPrefix)
+      this.#byPrefix.set(prefix, {
+        ...checked,
+        warnings: new FieldWarnings(prefix, options.logger)
+      });
   }
-  get state() {
-    return this.stored === null ? null : this.json.decode(this.key, this.stored);
+  get prefixes() {
+    return [...this.#byPrefix.keys()];
   }
-  get alarmInMs() {
-    return this.#alarm?.inMs ?? null;
+  versionOf(prefix) {
+    return this.#byPrefix.get(prefix)?.json.version ?? null;
   }
-  send = async (data) => {
-    if (typeof data !== "string" && !isBytes(data))
-      throw new TypeError(`send: data is ${kindOf(data)}: give a string or a Uint8Array`);
-    const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
-    checkBytes("message", bytes, MAX_MESSAGE_BYTES);
-    return await this.#inTurn(async () => {
-      const outcome = await this.#run(bytes, 1);
-      this.#commit(outcome);
-      return outcome.reply;
-    });
-  };
-  ringAlarm = () => this.#inTurn(async () => {
-    if (this.#alarm === null) {
-      const problem = `the key ${JSON.stringify(this.key)} has no alarm`;
-      throw new HedgerowError2("not_found", `${problem}: send a message that sets one`);
+  alarmTimeoutMs(prefix) {
+    return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+  maxConcurrentAlarms(prefix) {
+    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
+  }
+  async run(request, context) {
+    const { prefix, data, state: stored } = request;
+    const keyState = this.#byPrefix.get(prefix);
+    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
+      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
+    const { handlers, json, warnings } = keyState;
+    const state = json.decode(context.key, stored, warnings);
+    const before = JSON.stringify(state);
+    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
+    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
+    const step = addNode(stepOf(request, context, calls), this.options.node());
+    let returned;
+    try {
+      if (data === null)
+        await handlers.onAlarm?.(state, step);
+      else
+        returned = await handlers.onMessage(state, data, step);
+    } catch (cause) {
+      if (data !== null || !isRejected(cause))
+        throw cause;
+      throw new HedgerowError("handler_failed", cause.message, { cause });
+    } finally {
+      calls.end();
     }
-    const outcome = await this.#run(null, ++this.#alarm.attempts);
-    this.#alarm = null;
-    this.#commit(outcome);
-  });
+    const reply = replyBytesOf(returned);
+    const { change } = calls;
+    if (change.delete)
+      return { reply, delete: true };
+    const needsState = stored === null && change.alarmInMs !== undefined;
+    const changed = json.encodeChanged(context.key, state, needsState ? null : before, warnings);
+    return { reply, ...change, ...changed !== undefined && { state: changed } };
+  }
+}
+function noStepHandlerError(prefix, missing) {
+  const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
+  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+}
+function stepOf({ data, alarmAt }, context, calls) {
+  return {
+    key: context.key,
+    attempt: context.attempt,
+    get signal() {
+      return context.signal;
+    },
+    get time() {
+      return new Date(calls.timeMs);
+    },
+    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
+    setAlarm: (delayMs) => calls.setAlarm(delayMs),
+    setAlarmAt: (time) => calls.setAlarmAt(time),
+    cancelAlarm: () => calls.cancelAlarm(),
+    delete: () => calls.delete()
+  };
+}
+
+// src/testing/memory-key.ts
+class MemoryKey {
+  options;
+  stored;
+  alarm = null;
+  #runner;
+  #lastStep = Promise.resolve();
+  constructor(options) {
+    this.options = options;
+    const { prefix, keyState, stored, clock, node = missingNode() } = options;
+    this.stored = stored;
+    this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
+      node: () => node,
+      clock: { wallMicros: () => clock.nowMs() * 1000 },
+      logger: stderrLogger
+    });
+  }
+  decode() {
+    return this.options.keyState.json.decode(this.options.key, this.stored);
+  }
+  async send(data, order) {
+    const { key, clock } = this.options;
+    checkBytes("message", data, MAX_MESSAGE_BYTES);
+    return await this.#inTurn(async () => {
+      if (order === "due alarm first" && this.alarm !== null && this.alarm.at <= clock.nowMs()) {
+        await this.#ring(this.alarm).catch((error) => stderrLogger.warn("a due alarm has failed", { key, ...errorFields(error) }));
+      }
+      return await this.#step(data, 1);
+    });
+  }
+  ringAlarm() {
+    return this.#inTurn(async () => {
+      if (this.alarm !== null)
+        return await this.#ring(this.alarm);
+      const problem = `the key ${JSON.stringify(this.options.key)} has no alarm`;
+      throw new HedgerowError2("not_found", `${problem}: send a message that sets one`);
+    });
+  }
+  async #ring(alarm) {
+    this.options.clock.reach(alarm.at);
+    await this.#step(null, ++alarm.attempts);
+  }
   #inTurn(step) {
     const result = this.#lastStep.then(step);
     this.#lastStep = result.catch(() => {});
     return result;
   }
-  async #run(data, attempt) {
-    const request = { prefix: OFFLINE, state: this.stored, data, alarmAt: this.#alarm?.at ?? null };
+  async #step(data, attempt) {
+    const { prefix, key, clock } = this.options;
+    const alarmAt = this.alarm?.shownAt ?? null;
+    const request = { prefix, state: this.stored, data, alarmAt, timeMs: clock.nowMs() };
     const { signal } = new AbortController;
     try {
-      const outcome = await this.runner.run(request, { key: this.key, attempt, signal });
+      const outcome = await this.#runner.run(request, { key, attempt, signal });
       checkBytes("reply", outcome.reply, MAX_MESSAGE_BYTES);
-      return outcome;
+      if (data === null)
+        this.alarm = null;
+      this.#commit(outcome);
+      return outcome.reply;
     } catch (cause) {
-      if (!isRejected(cause))
-        throw new HedgerowError2("handler_failed", messageOf(cause), { cause });
-      const { message, code, text } = cause;
-      throw new HedgerowError2("rejected", message, { rejection: { code, text } });
+      if (isRejected(cause)) {
+        const { message, code, text } = cause;
+        throw new HedgerowError2("rejected", message, { rejection: { code, text } });
+      }
+      if (HedgerowError2.is(cause, "no_handler") && this.#hasNewerState())
+        throw cause;
+      throw new HedgerowError2("handler_failed", messageOf(cause), { cause });
     }
   }
-  #commit({ state, alarmInMs: inMs, cancelAlarm, delete: deletes }) {
+  #hasNewerState() {
+    const stored = this.stored === null ? null : parseJsonObject(this.stored);
+    return versionOfFields(stored) > this.options.keyState.json.version;
+  }
+  #commit({ state, alarmInMs: inMs, alarmAtMs, cancelAlarm, delete: deletes }) {
+    const { clock } = this.options;
     this.stored = deletes ? null : state ?? this.stored;
-    if (inMs !== undefined)
-      this.#alarm = { inMs, at: Date.now() + inMs, attempts: 0 };
-    else if (deletes || cancelAlarm)
-      this.#alarm = null;
+    if (inMs !== undefined) {
+      const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
+      this.alarm = { inMs, at, shownAt: alarmAtMs ?? clock.shownMs() + inMs, attempts: 0 };
+    } else if (deletes || cancelAlarm)
+      this.alarm = null;
   }
 }
 function missingNode() {
@@ -620,6 +1197,116 @@ function missingNode() {
     throw new TypeError(`step.node.${name}: an offline key has no node: give the option node, or use startNode`);
   };
   return new Proxy({}, { get });
+}
+
+// src/testing/offline-clock.ts
+class OfflineClock {
+  #setMs = null;
+  #reachedMs = -Infinity;
+  nowMs() {
+    return this.#setMs ?? Math.max(Date.now(), this.#reachedMs);
+  }
+  shownMs() {
+    return this.#setMs ?? Date.now();
+  }
+  set(what, time) {
+    const ms = millisecondsOf(time);
+    if (Number.isNaN(ms))
+      throw new TypeError(`${what} is invalid: give a Date`);
+    this.#setMs = ms;
+  }
+  advance(ms) {
+    if (!Number.isSafeInteger(ms) || ms < 0)
+      throw new TypeError("advance: the duration is invalid: give whole milliseconds, at least 0");
+    this.set("advance: the new time", new Date(this.nowMs() + ms));
+  }
+  reach(ms) {
+    if (this.#setMs === null)
+      this.#reachedMs = Math.max(this.#reachedMs, ms);
+    else
+      this.#setMs = Math.max(this.#setMs, ms);
+  }
+}
+
+// src/testing/offline-actor.ts
+function offlineActor(declaration, options = {}) {
+  const keyState = checkedActor("offlineActor", declaration);
+  checkOptionNames("offlineActor", options, ["id", "state", "stored", "time", "node"]);
+  const clock = new OfflineClock;
+  const { id = "offline", time = new Date(clock.nowMs()), node } = options;
+  clock.set("offlineActor: time", time);
+  const key = actorKey("offlineActor", keyState, id);
+  const stored = storedOf(options, keyState.json.version);
+  const memory = new MemoryKey({ prefix: keyState.prefix, key, keyState, stored, clock, node });
+  const send = (message) => memory.send(new TextEncoder().encode(message), "due alarm first");
+  return {
+    call: actorCalls(keyState, key, send),
+    get state() {
+      return memory.decode();
+    },
+    get stored() {
+      return memory.stored;
+    },
+    get alarmTime() {
+      return memory.alarm && new Date(memory.alarm.at);
+    },
+    get time() {
+      return new Date(clock.nowMs());
+    },
+    set time(given) {
+      clock.set("time", given);
+    },
+    advance: (ms) => clock.advance(ms),
+    ringAlarm: () => memory.ringAlarm()
+  };
+}
+function storedOf({ state, stored }, version) {
+  if (state !== undefined && stored !== undefined)
+    throw new TypeError("offlineActor: state and stored exclude each other: remove one");
+  if (state !== undefined)
+    return withVersion(checkedStateJson("offlineActor: state", state, version), version);
+  if (stored === undefined || typeof stored === "string")
+    return stored ?? null;
+  return faithfulJson(stored, (problem) => new TypeError(`offlineActor: stored ${problem}`));
+}
+// src/testing/offline-key.ts
+var OFFLINE = "offline";
+function offlineKey(handlers, options = {}) {
+  const { key = OFFLINE, state, time, node, ...others } = options;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new TypeError(`offlineKey: no option "${unknown}": there are key, state, time, node`);
+  if (typeof key !== "string")
+    throw new TypeError(`offlineKey: key is ${kindOf(key)}: give a string`);
+  checkKey(key);
+  const keyState = checkedKeyState("offlineKey: handlers", handlers);
+  const { version } = keyState.json;
+  const stored = state === undefined ? null : withVersion(checkedStateJson("offlineKey: state", state, version), version);
+  const clock = new OfflineClock;
+  if (time !== undefined)
+    clock.set("offlineKey: time", time);
+  const memory = new MemoryKey({ prefix: OFFLINE, key, keyState, stored, clock, node });
+  return {
+    get state() {
+      return memory.stored === null ? null : memory.decode();
+    },
+    get alarmInMs() {
+      return memory.alarm?.inMs ?? null;
+    },
+    get time() {
+      return new Date(clock.nowMs());
+    },
+    set time(given) {
+      clock.set("time", given);
+    },
+    async send(data) {
+      if (typeof data !== "string" && !isBytes(data))
+        throw new TypeError(`send: data is ${kindOf(data)}: give a string or a Uint8Array`);
+      const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
+      return await memory.send(bytes, "ignore alarm");
+    },
+    ringAlarm: () => memory.ringAlarm()
+  };
 }
 // src/testing/start-node.ts
 import {
@@ -818,6 +1505,7 @@ function flagsOf(options) {
   return [...attach || hasStates ? ATTACH_FLAGS : [], ...stateFlags, ...flags];
 }
 export {
+  offlineActor,
   offlineKey,
   startNode
 };

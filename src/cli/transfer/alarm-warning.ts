@@ -1,4 +1,4 @@
-import { parseJsonObject } from "../../portable/state-json.ts";
+import { parseJsonObject } from "../../portable/faithful-json.ts";
 import { ALARM_ROWS, parseAlarm } from "../../states/stored-alarm.ts";
 import type { InputEntry } from "./input-format.ts";
 

@@ -145,6 +145,8 @@ export class AttachLoop {
 function ignoredOptionOf(node: AttachResponse, steps: MemberSteps): string | null {
   if (node.runsSteps !== true) return "the node is older than 0.6.0, and runs no keyStates";
   if (node.checksStateVersions === true) return null;
+  if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))
+    return "the node is older than 0.7.0, and checks no versions of states";
   if (steps.prefixes.some((prefix) => steps.maxConcurrentAlarms(prefix) !== undefined))
     return "the node is older than 0.7.0, and ignores maxConcurrentAlarms";
   return null;
@@ -152,11 +154,13 @@ function ignoredOptionOf(node: AttachResponse, steps: MemberSteps): string | nul
 
 function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandlersSchema> {
   const handlers = steps.prefixes.map((prefix) => {
+    const version = steps.versionOf(prefix) ?? 1;
     const timeoutMs = steps.alarmTimeoutMs(prefix);
     return {
       prefix,
       handlesAlarm: timeoutMs !== null,
       alarmTimeoutMs: timeoutMs ?? 0,
+      version: version === 1 ? 0 : version, // 0 means 1
       maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
     };
   });

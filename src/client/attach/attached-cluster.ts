@@ -2,6 +2,7 @@ import type { AttachedNode, AttachedSharder, AttachHandlers } from "../../api/at
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";
+import { checkedPrefixes } from "../../portable/checked-prefixes.ts";
 import { addNode } from "../../portable/handler-node.ts";
 import { KeyStateRunner } from "../../portable/run-step.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
@@ -9,6 +10,7 @@ import { callOf } from "../cluster/client-keys.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
 import { checkClientOptions } from "../client-options.ts";
 import { RemoteCluster } from "../cluster/remote-cluster.ts";
+import type { RemoteParts } from "../cluster/remote-parts.ts";
 import type { Platform } from "../connect-options.ts";
 import { AttachedMember } from "./attached-member.ts";
 import { attachmentCallsOf } from "./attachment-calls.ts";
@@ -44,7 +46,7 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
     this.attached = new AttachedMember({
       runtime,
       logger,
-      handlers: handlersWithNode(handlers, this),
+      handlers: handlersWithNode(handlers, this, this.parts),
       process: platform.worker || "client",
       calls: attachmentCallsOf(calls, shortcut ?? null),
     });
@@ -127,9 +129,17 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
 }
 
 /** Gives the context of each handler its `node`. */
-function handlersWithNode(handlers: AttachHandlers, node: AttachedNode): MemberHandlers {
-  const { onSend, onBroadcast, onKey, keyStates = {}, onGap } = handlers;
-  const steps = new KeyStateRunner("attach: keyStates", keyStates, () => node);
+function handlersWithNode(
+  handlers: AttachHandlers,
+  node: AttachedNode,
+  { runtime: { clock }, logger }: RemoteParts,
+): MemberHandlers {
+  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
+    node: () => node,
+    clock,
+    logger,
+  });
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),

@@ -27,8 +27,8 @@ const MAX_FAILURE_CHARACTERS = 500;
 
 /** The option `keyStates` of `attach`. */
 export type MemberSteps = Pick<
-  KeyStateRunner<unknown>,
-  "prefixes" | "alarmTimeoutMs" | "maxConcurrentAlarms" | "run"
+  KeyStateRunner,
+  "prefixes" | "versionOf" | "alarmTimeoutMs" | "maxConcurrentAlarms" | "run"
 >;
 
 /** The handlers of `attach`, with contexts that lack `node`. */
@@ -173,23 +173,23 @@ export class DeliveryRunner {
 }
 
 function stepRequestOf(
-  { prefix, state, isAlarm, alarmTime }: StepInput,
+  { prefix, state, isAlarm, alarmTime, timeMs }: StepInput,
   data: Uint8Array,
 ): StepRequest {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
-  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt };
+  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt, timeMs };
 }
 
 /** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
 function stepResult(
   { grant, operation }: OpenDelivery,
-  { reply, state, alarmInMs, cancelAlarm = false, delete: deletes = false }: StepOutcome,
+  { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }: StepOutcome,
   maxReplyBytes: number,
 ): HandlerResult {
   const reason: unknown = grant?.signal.aborted ? grant.signal.reason : operation.ended;
   if (reason !== null)
     return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
-  const change = { state, alarmInMs, cancelAlarm, delete: deletes };
+  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, delete: deletes };
   return { ...replyResult(reply, maxReplyBytes), change };
 }
 

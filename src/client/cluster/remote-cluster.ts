@@ -11,6 +11,7 @@ import type * as api from "../../api/index.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError } from "../../errors.ts";
 import { scan, scanHistory, scanKeys } from "../../portable/key-scans.ts";
+import { actorHandle } from "../../portable/actor-handle.ts";
 import { KeyUpdater } from "../../portable/key-updater.ts";
 import { withClaim } from "../../portable/with-claim.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
@@ -132,6 +133,9 @@ export class RemoteCluster implements ClusterClient {
       checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
       return this.parts.messages.sendToOwner(key, data, options);
     });
+
+  readonly actor: Cluster["actor"] = (declaration, id) =>
+    actorHandle(this, this.parts.runtime.clock, declaration, id);
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>
     this.call(() => {

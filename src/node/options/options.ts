@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import en from "zod/v4/locales/en.js";
 import type { MembersChange, SharderChoice } from "../../api/members.ts";
 import type { Handler, HandlerContext, KeyContext, SendContext } from "../../api/handlers.ts";
+import type { Actors } from "../../api/actors.ts";
 import type { KeyStates } from "../../api/key-states.ts";
 import type { StreamHandler } from "../../api/messages.ts";
 import type { HedgerowNode } from "../../api/node.ts";
@@ -15,7 +16,7 @@ import type { Logger } from "../../observe/logger.ts";
 import { checkShards, type PlacementName, type Sharding } from "../../owners/sharding.ts";
 import { type MemoryNetwork, ProcessNetwork } from "../../peers/memory-network.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../peers/link/limits.ts";
-import { checkKeyStates } from "../../portable/run-step.ts";
+import { checkedPrefixes } from "../../portable/checked-prefixes.ts";
 import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
 import { NO_STORE } from "../../store/open.ts";
@@ -261,6 +262,8 @@ export interface HedgerowOptions {
    * adds these prefixes as `statePrefixes` does, and their keys never reach `onKey`. The same on all nodes that own keys.
    */
   readonly keyStates?: KeyStates<HedgerowNode> | undefined;
+  /** The actors that this node serves, each declared with `actor`. The rules of `keyStates` apply to their prefixes. */
+  readonly actors?: Actors | undefined;
   /** Called once per change, also when the lease expires and when the node stops. */
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
   readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
@@ -508,6 +511,7 @@ const schema = z.strictObject({
   onBroadcast: handler<"onBroadcast">(),
   onKey: handler<"onKey">(),
   keyStates: z.optional(z.custom<KeyStates<HedgerowNode>>()), // see `statePrefixesOf`
+  actors: z.optional(z.custom<Actors>()),
   onStream: handler<"onStream">(),
   onStreamBroadcast: handler<"onStreamBroadcast">(),
   onLeaderChange: handler<"onLeaderChange">(),
@@ -596,15 +600,15 @@ function passiveOptions(given: HedgerowOptions) {
   return { ...PASSIVE_HANDLERS, state: "viewer" as const };
 }
 
-/** The prefixes of `statePrefixes` and `keyStates`. Throws `invalid_argument`, also if the node cannot keep states. */
+/** The prefixes of `statePrefixes`, `keyStates` and `actors`. Throws `invalid_argument`, also if the node cannot keep states. */
 function statePrefixesOf(given: GivenOptions): readonly string[] {
   const { keyStates, statePrefixes, store, logTable, passive } = given;
-  if (keyStates !== undefined) checkKeyStates("keyStates", keyStates);
-  const handled = Object.keys(keyStates ?? {});
+  const handled = [...checkedPrefixes("", given).keys()];
+  const handlers = keyStates === undefined ? "actors" : "keyStates";
   const prefixes = [...new Set([...statePrefixes, ...handled])];
   if (prefixes.length === 0) return prefixes;
-  if (passive && handled.length > 0) throw passiveError("keyStates");
-  const option = handled.length > 0 ? "keyStates" : "statePrefixes (--state-prefix)";
+  if (passive && handled.length > 0) throw passiveError(handlers);
+  const option = handled.length > 0 ? handlers : "statePrefixes (--state-prefix)";
   const problem = statePrefixesProblem(prefixes);
   if (problem !== null) throw usageError(`${option}: ${problem}`);
   if (store === NO_STORE)

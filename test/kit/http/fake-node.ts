@@ -71,6 +71,9 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     async *broadcastStream(data) {
       for (const { address } of members) yield { node: address, data: reply(address, data) };
     },
+    actor: () => {
+      throw new Error("no route calls actor");
+    },
     sendToOwner: async (key, data) => reply(`sent to the owner of ${key}`, data),
     ownerOf: () => members[0] ?? null,
     owned: () => null,

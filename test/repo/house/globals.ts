@@ -39,7 +39,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/runtime/web.ts": BANNED,
   "src/http/dashboard/browser/time.ts": ["Date.now", "setTimeout", "AbortSignal.timeout"],
   "src/runtime/process-zone.ts": ["process.env"],
-  "src/testing/offline-key.ts": ["Date.now"],
+  "src/testing/offline-clock.ts": ["Date.now"],
   "src/testing/start-node.ts": ["process.env"],
   "src/launcher/cache.ts": ["process.env"],
   "src/launcher/fetch-lock.ts": ["setTimeout"],

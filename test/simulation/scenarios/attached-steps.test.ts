@@ -9,7 +9,7 @@ import {
   prefixSettingName,
 } from "../../../src/keys/state-prefixes/prefix-setting.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
-import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import { NodeLink } from "../attach/node-link.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -128,7 +128,7 @@ test("the keys of a removed prefix reach neither handler of a process", () => {
 test("an alarm waits for a process that handles alarms", () => {
   const story = new AttachedStory();
   const withoutAlarm = { [PREFIX]: { initial: {}, onMessage: () => {} } };
-  const older = story.attach({ steps: new KeyStateRunner("keyStates", withoutAlarm, () => null) });
+  const older = story.attach({ steps: stepRunnerOf({ keyStates: withoutAlarm }) });
   story.put({ moves: 1 });
   story.put({ at: 0 }, `__alarms/${KEY}`);
   story.pass(3_000);

@@ -1,12 +1,12 @@
-import type { KeyStep } from "../../../src/api/key-states.ts";
+import type { KeyStates, KeyStep } from "../../../src/api/key-states.ts";
 import { Rejected } from "../../../src/errors.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
-import { KeyStateRunner } from "../../../src/portable/run-step.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import type { KeySteps } from "../../../src/states/key-steps.ts";
 import { ALARM_ROWS, type StoredAlarm } from "../../../src/states/stored-alarm.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { type Outcome, Story } from "./world.ts";
 
@@ -27,9 +27,8 @@ export class GameHandlers {
   readonly seen: number[] = [];
   /** `attempt` of each call of `onAlarm`. */
   readonly attempts: number[] = [];
-  readonly runner = new KeyStateRunner<null>(
-    "keyStates",
-    {
+  readonly runner = stepRunnerOf({
+    keyStates: {
       [PREFIX]: {
         initial: { moves: 0, rings: 0 },
         alarmTimeoutMs: ALARM_TIMEOUT_MS,
@@ -44,9 +43,8 @@ export class GameHandlers {
           await this.onAlarm(step);
         },
       },
-    },
-    () => null,
-  );
+    } satisfies KeyStates<null>,
+  });
   beforeMessage: (step: Step) => unknown = () => {};
   onAlarm: (step: Step) => unknown = () => {};
 }

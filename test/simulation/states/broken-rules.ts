@@ -88,11 +88,11 @@ export function skipWatchedVersions(): Disposable {
 
 /** Replaces each rejection of a handler. */
 function changeRejections(
-  broken: (rejected: Rejected) => ReturnType<KeyStateRunner<null>["run"]>,
+  broken: (rejected: Rejected) => ReturnType<KeyStateRunner["run"]>,
 ): Disposable {
   const { run } = KeyStateRunner.prototype;
   return spyOn(KeyStateRunner.prototype, "run").mockImplementation(function (
-    this: KeyStateRunner<null>,
+    this: KeyStateRunner,
     ...given
   ) {
     return run

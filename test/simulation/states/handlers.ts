@@ -1,7 +1,8 @@
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { Rejected } from "../../../src/errors.ts";
 import { jsonOf } from "../../../src/portable/message-data.ts";
-import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { REJECTION_CODE, type StepRun, type StepVerb } from "../../kit/histories/step-history.ts";
 import { workMsOf } from "../attach/message-workload.ts";
@@ -60,7 +61,7 @@ export class LoggingHandlers {
   }
 
   /** `host` is called at each step. */
-  runnerAt(host: () => Host): KeyStateRunner<null> {
+  runnerAt(host: () => Host): KeyStateRunner {
     const handlers = {
       initial: { writer: "" },
       alarmTimeoutMs: ALARM_TIMEOUT_MS,
@@ -71,7 +72,7 @@ export class LoggingHandlers {
       onAlarm: (state: State, step: KeyStep<null>) =>
         this.#run(host(), state, step, this.#alarmVerb(step.key)),
     };
-    return new KeyStateRunner("keyStates", { [PREFIX]: handlers }, () => null);
+    return stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
   }
 
   #alarmVerb(key: string): StepVerb {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import type { KeyStep } from "../../../src/api/key-states.ts";
-import { checkKeyStates, KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { random } from "../../kit/seeds.ts";
 import { failureOf } from "../../kit/wait.ts";
 
@@ -19,7 +19,7 @@ function runnerOf(change: Change, initial: State = INITIAL) {
     onMessage: (state: State, _: Uint8Array, step: KeyStep<string>) => void change(state, step),
     onAlarm() {},
   };
-  const runner = new KeyStateRunner("keyStates", { "games/": handlers }, () => "the node");
+  const runner = stepRunnerOf({ keyStates: { "games/": handlers } }, { node: "the node" });
   return (state: string | null = null) =>
     runner.run({ prefix: "games/", state, data: new Uint8Array(), alarmAt: null }, CONTEXT);
 }
@@ -176,12 +176,12 @@ test.each<[unknown, string]>([
     "alarmTimeoutMs is invalid",
   ]),
 ])("invalid keyStates are refused (%#)", (keyStates, problem) => {
-  expect(() => checkKeyStates("keyStates", keyStates)).toThrow(problem);
+  expect(() => stepRunnerOf({ keyStates })).toThrow(problem);
 });
 
 test("an alarm's timeout is whole milliseconds, by default 30 s, and null without a handler", () => {
   const keyStates = { a: VALID, b: WITH_ALARM, c: { ...WITH_ALARM, alarmTimeoutMs: 0.5 } };
-  const runner = new KeyStateRunner("keyStates", keyStates, () => null);
+  const runner = stepRunnerOf({ keyStates });
   const timeouts = [..."abcd"].map((prefix) => runner.alarmTimeoutMs(prefix));
   expect(timeouts).toEqual([null, 30_000, 1, null]);
 });

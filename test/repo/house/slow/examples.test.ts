@@ -27,7 +27,11 @@ declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow-client").HedgerowClient;
 declare const createClient: typeof import("hedgerow-client").createClient;
 declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
-declare const { keyState }: typeof import("hedgerow");
+declare const { actor, Integer, keyState, method }: typeof import("hedgerow");
+declare const Counter: import("hedgerow").Actor<
+  { count: number },
+  { add: import("hedgerow").ActorMethod<{ count: number }, [typeof Integer], number> }
+>;
 declare const step: import("hedgerow").KeyStep;
 declare const { maglev, multiprobe, rendezvous, ring, ringHash }: typeof import("hedgerow");
 `;

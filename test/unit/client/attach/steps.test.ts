@@ -3,14 +3,14 @@ import { expect, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import type { KeyState } from "../../../../src/api/key-states.ts";
 import { StepInputSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { KeyStateRunner } from "../../../../src/portable/run-step.ts";
+import { stepRunnerOf } from "../../../kit/step-runner.ts";
 import { GRANT_MS, ScriptedNode } from "./scripted-node.ts";
 
 const STEP = { step: create(StepInputSchema, { prefix: "k" }) };
 
 function nodeWith(onMessage: KeyState<{ text: string }, null>["onMessage"]): Promise<ScriptedNode> {
   const keyStates = { k: { initial: { text: "" }, onMessage } };
-  return ScriptedNode.granting({ steps: new KeyStateRunner("keyStates", keyStates, () => null) });
+  return ScriptedNode.granting({ steps: stepRunnerOf({ keyStates }) });
 }
 
 test("states count for the size of a request", async () => {

@@ -1,0 +1,63 @@
+import type { CallOptions } from "../runtime/runtime.ts";
+
+/** The names of an actor's handle, and those that JavaScript gives a meaning. No method can have them. */
+export type ReservedMethodName =
+  | "key"
+  | "state"
+  | "watch"
+  | "with"
+  | "then"
+  | "toJSON"
+  | "onAlarm"
+  | "constructor"
+  | "toString"
+  | "valueOf"
+  | "__proto__";
+
+/** The part of an actor that its callers need. */
+export interface CallableActor<State extends object = object, Methods = unknown> {
+  readonly prefix: string;
+  readonly initial: State;
+  readonly methods: Methods;
+}
+
+/**
+ * The methods of an actor, as its callers see them. A call resolves once its step is stored. It throws `rejected` if the
+ * method throws `Rejected`, `invalid_argument` for a wrong argument, `no_handler` if the owner lacks the method, and
+ * the errors of `sendToOwner`. The type of the result is not checked at run time.
+ */
+export type ActorCalls<Methods> = {
+  readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
+};
+
+/** One actor, as `cluster.actor` returns it. It holds no resources. */
+export type ActorHandle<State, Methods> = ActorCalls<Methods> & ActorKey<State, Methods>;
+
+/** The members that each actor's handle has beside its methods. */
+export interface ActorKey<State, Methods> {
+  /** The actor's prefix and id. */
+  readonly key: string;
+  /**
+   * Returns the actor's methods with a timeout or a signal for each call.
+   *
+   * @example
+   * await cluster.actor(Counter, "7").with({ timeoutMs: 2_000 }).add(1);
+   */
+  with(options: CallOptions): ActorCalls<Methods>;
+  /**
+   * Reads the stored state without a step; the initial state if the key is absent or deleted. Throws `no_handler` for a
+   * state of a newer version, `handler_failed` for one that does not fit, and the errors of `getEntry`.
+   *
+   * @example
+   * const { count } = await cluster.actor(Counter, "7").state();
+   */
+  state(options?: CallOptions): Promise<State>;
+  /**
+   * Yields the current state, then each change. A slow loop may skip states. The watch ends when `signal` aborts. Throws
+   * the errors of `state` and of a key's watch, but never `expired`: it continues with the current state.
+   *
+   * @example
+   * for await (const { count } of cluster.actor(Counter, "7").watch()) console.log(count);
+   */
+  watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterableIterator<State>;
+}

@@ -1,0 +1,40 @@
+import type { ActorParameter, CallArguments, MethodArguments } from "./actor-parameters.ts";
+import type { KeyState, KeyStep } from "./key-states.ts";
+
+/**
+ * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
+ * state before it checks the calls of `method`.
+ */
+export type ActorMethod<State, Parameters extends readonly ActorParameter[], Result> = {
+  (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
+  readonly parameters: Parameters;
+  /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
+  readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Reply<Awaited<Result>>>;
+};
+
+/** JSON has no undefined, so a method that returns nothing replies with null. */
+type Reply<Result> = Result extends void ? null : Result;
+
+/** The methods of an actor, by name. */
+export interface ActorMethods<State> {
+  readonly [name: string]: {
+    // biome-ignore lint/suspicious/noExplicitAny: each method has its own parameters
+    (state: State, step: KeyStep, ...args: any): unknown;
+    readonly parameters: readonly ActorParameter[];
+  };
+}
+
+/** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
+export interface Actor<State extends object, Methods = ActorMethods<State>> extends Omit<
+  KeyState<State>,
+  "onMessage"
+> {
+  /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
+  readonly prefix: string;
+  /** The methods that callers can use, each declared with `method`. */
+  readonly methods: Methods;
+}
+
+/** The value of the option `actors`. */
+// biome-ignore lint/suspicious/noExplicitAny: each actor has its own type of state
+export type Actors = readonly Actor<any>[];

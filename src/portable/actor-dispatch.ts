@@ -1,0 +1,73 @@
+// The owner's side of a call: the message `{"method":"bid","args":["ann",12]}`, and its reply in JSON.
+import type { ActorMethods } from "../api/actors.ts";
+import type { KeyState, KeyStep } from "../api/key-states.ts";
+import { HedgerowError, Rejected } from "../errors.ts";
+import { ArgumentChecker, INVALID_CALL, UNKNOWN_METHOD } from "./actor-arguments.ts";
+import { checkIntegers, faithfulJson, parseJsonObject } from "./faithful-json.ts";
+
+const utf8 = new TextDecoder("utf-8", { fatal: true });
+const NO_ARGUMENTS: readonly unknown[] = [];
+
+type Dispatch = (
+  state: object,
+  step: KeyStep,
+  args: readonly unknown[],
+) => string | Promise<string>;
+
+/** The `onMessage` that calls these methods. It makes no promise unless a method or a schema does. */
+export function dispatcherOf(methods: ActorMethods<object>): KeyState<object>["onMessage"] {
+  const byName = new Map(
+    Object.entries(methods).map(([name, method]) => [name, dispatchOf(name, method)]),
+  );
+  return (state, data, step) => {
+    const { method, args } = decodeCall(data);
+    const dispatch = byName.get(method);
+    if (dispatch !== undefined) return dispatch(state, step, args);
+    const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
+    throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
+  };
+}
+
+function dispatchOf(name: string, method: ActorMethods<object>[string]): Dispatch {
+  const checker = new ArgumentChecker(name, method.parameters);
+  const fail = (problem: string) =>
+    new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
+  const encode = (result: unknown) => faithfulJson(result ?? null, fail);
+  const run: Dispatch = (state, step, args) => {
+    const result = method(state, step, ...args);
+    return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
+  };
+  return (state, step, given) => {
+    const args = checker.check(given);
+    return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
+  };
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+}
+
+function decodeCall(data: Uint8Array): { method: string; args: readonly unknown[] } {
+  const text = textOrNull(data);
+  const call = text === null ? null : parseJsonObject(text);
+  const method = call?.method;
+  const args = call?.args ?? NO_ARGUMENTS;
+  if (text === null || typeof method !== "string" || !Array.isArray(args)) {
+    const fix = 'send JSON such as {"method":"add","args":[1]}';
+    throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
+  }
+  checkIntegers(text, call, invalidCall, "args");
+  return { method, args };
+}
+
+function invalidCall(problem: string): Rejected {
+  return new Rejected(INVALID_CALL, `the call ${problem}`);
+}
+
+function textOrNull(data: Uint8Array): string | null {
+  try {
+    return utf8.decode(data);
+  } catch {
+    return null;
+  }
+}

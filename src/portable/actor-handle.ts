@@ -1,0 +1,102 @@
+// The caller's side of an actor: in the library, in the client, and in `offlineActor`.
+import type { ActorCalls, ActorHandle, ActorKey, CallableActor } from "../api/actor-handles.ts";
+import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
+import { HedgerowError, usageError } from "../errors.ts";
+import { checkKey } from "../limits.ts";
+import type { Cluster } from "../api/cluster.ts";
+import type { CallOptions, Clock } from "../runtime/runtime.ts";
+import { kindOf } from "../runtime/value-kinds.ts";
+import { INVALID_CALL, UNKNOWN_METHOD } from "./actor-arguments.ts";
+import { watchState } from "./actor-watch.ts";
+import { type CheckedActor, checkedActor } from "./checked-actor.ts";
+import { checkIntegers, faithfulJson } from "./faithful-json.ts";
+import { textOf } from "./message-data.ts";
+
+type Send = (message: string) => Promise<Uint8Array>;
+
+/** Implements `Cluster.actor`. The handle is a plain object, so awaiting or printing it calls nothing. */
+export function actorHandle<State extends object, Methods>(
+  cluster: Pick<Cluster, "sendToOwner" | "getEntry" | "watch">,
+  clock: Clock,
+  declaration: CallableActor<State, Methods>,
+  id: string,
+): ActorHandle<State, Methods> {
+  const actor = checkedActor("actor", declaration);
+  const key = actorKey("actor", actor, id);
+  const decode = (stored: string | null) => actor.json.decode(key, stored) as State;
+  const callsWith = (options?: CallOptions) =>
+    actorCalls<Methods>(actor, key, (message) => cluster.sendToOwner(key, message, options));
+  const own: ActorKey<State, Methods> = {
+    key,
+    with(options) {
+      checkArguments("with", {}, options, OPTIONS_OF.call);
+      return callsWith(options);
+    },
+    async state(options) {
+      checkArguments("state", {}, options, OPTIONS_OF.call);
+      return decode((await cluster.getEntry(key, options))?.value ?? null);
+    },
+    watch(options) {
+      checkArguments("watch", {}, options, ["signal"]);
+      return watchState({ cluster, clock, key, decode }, options?.signal);
+    },
+  };
+  return Object.assign(callsWith(), own);
+}
+
+/** Throws `invalid_argument`, and `too_large` for a long id. */
+export function actorKey(what: string, { prefix }: CheckedActor, id: unknown): string {
+  if (typeof id !== "string" || id === "")
+    throw usageError(`${what}: the id is ${id === "" ? "empty" : kindOf(id)}: give a string`);
+  checkKey(prefix + id);
+  return prefix + id;
+}
+
+/** A function for each method, which passes its call to `send`. */
+export function actorCalls<Methods>(
+  { methodNames }: CheckedActor,
+  key: string,
+  send: Send,
+): ActorCalls<Methods> {
+  const calls: Record<string, unknown> = {};
+  for (const method of methodNames)
+    calls[method] = (...args: unknown[]) => call(key, method, args, send);
+  return calls as ActorCalls<Methods>;
+}
+
+async function call(key: string, method: string, args: unknown[], send: Send): Promise<unknown> {
+  while (args.length > 0 && args.at(-1) === undefined) args.pop();
+  const encoded = args.map((value, index) =>
+    faithfulJson(value, (problem) => usageError(`${method}: argument ${index + 1} ${problem}`)),
+  );
+  let reply: Uint8Array;
+  try {
+    reply = await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
+  } catch (error) {
+    throw callerError(key, error);
+  }
+  return decodeReply(key, method, textOf(reply) || "null");
+}
+
+/** Turns the reserved rejections into errors, so `rejected` always comes from the user's method. */
+function callerError(key: string, error: unknown): unknown {
+  const rejection = HedgerowError.is(error, "rejected") ? error.rejection : undefined;
+  if (rejection?.code !== INVALID_CALL && rejection?.code !== UNKNOWN_METHOD) return error;
+  const code = rejection.code === INVALID_CALL ? "invalid_argument" : "no_handler";
+  return new HedgerowError(code, `the actor ${JSON.stringify(key)}: ${rejection.text}`);
+}
+
+function decodeReply(key: string, method: string, text: string): unknown {
+  const fail = (problem: string) => {
+    const step = `the step of ${JSON.stringify(key)} was stored`;
+    return new HedgerowError("handler_failed", `${step}, but the reply of ${method} ${problem}`);
+  };
+  let result: unknown;
+  try {
+    result = JSON.parse(text);
+  } catch {
+    throw fail("is not JSON: let an actor serve this prefix");
+  }
+  checkIntegers(text, result, fail);
+  return result;
+}

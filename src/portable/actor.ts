@@ -1,0 +1,96 @@
+import type { ReservedMethodName } from "../api/actor-handles.ts";
+import type { ActorParameter, CallArguments, MethodArguments } from "../api/actor-parameters.ts";
+import type { Actor, ActorMethod, ActorMethods } from "../api/actors.ts";
+import type { KeyStep } from "../api/key-states.ts";
+import type { PlainJson } from "../api/plain-json.ts";
+import { usageError } from "../errors.ts";
+import { kindOf } from "../runtime/value-kinds.ts";
+import { checkParameters } from "./actor-arguments.ts";
+import { checkedActor } from "./checked-actor.ts";
+
+/** Each object has the other reserved names, so only `actor` can refuse these. */
+type WithoutReservedNames = {
+  readonly [
+    Name in Exclude<ReservedMethodName, keyof typeof Object.prototype>
+  ]?: `the name ${Name} is reserved: rename the method`;
+};
+
+// Each of these three is unknown, or a type that the argument does not fit, with a text for the type checker's error.
+type JsonState<State> = [State] extends [PlainJson<State>]
+  ? unknown
+  : { readonly initial: PlainJson<State> };
+
+type JsonResult<Result> = [Awaited<Result>] extends [PlainJson<Awaited<Result>>]
+  ? unknown
+  : "the result is not JSON: return no Date, Map, Set, bigint, function or instance of a class";
+
+type JsonParameters<Parameters extends readonly unknown[]> =
+  CallArguments<Parameters> extends PlainJson<CallArguments<Parameters>>
+    ? unknown
+    : "a parameter's input is not JSON: use no Date, Map, Set, bigint, function or class";
+
+/**
+ * Declares a kind of actor, for the option `actors` and for `cluster.actor`. Throws `invalid_argument`.
+ *
+ * The type of the state is that of `initial`. If a field starts as null or empty, name its type, as in
+ * `bids: [] as Bid[]`. The state follows the rules of `keyState`, and `initial` must have each top-level field: a
+ * stored field that it lacks gets a warning. Give an optional field the initial value undefined.
+ *
+ * @example
+ * const Counter = actor({
+ *   prefix: "counters/",
+ *   initial: { count: 0 },
+ *   methods: {
+ *     add: method([Integer], (counter, step, amount) => {
+ *       step.setAlarm(60_000);
+ *       return (counter.count += amount);
+ *     }),
+ *   },
+ *   onAlarm: (_counter, step) => step.delete(),
+ * });
+ * await attach("http://127.0.0.1:9090", { actors: [Counter] });
+ */
+export function actor<
+  State extends object,
+  Methods extends ActorMethods<State> & WithoutReservedNames,
+>(declaration: Actor<State, Methods> & JsonState<State>): Actor<State, Methods> {
+  checkedActor("actor", declaration);
+  return declaration;
+}
+
+/**
+ * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
+ * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
+ * the last arguments if their schemas accept undefined.
+ *
+ * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
+ * to refuse the call.
+ *
+ * @example
+ * const Guests = actor({
+ *   prefix: "guests/",
+ *   initial: { names: [] as string[] },
+ *   methods: { add: method([String], (guests, _step, name) => guests.names.push(name)) },
+ * });
+ */
+export function method<State, const Parameters extends readonly ActorParameter[], Result>(
+  parameters: Parameters & NoInfer<JsonParameters<Parameters>>,
+  run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) &
+    NoInfer<JsonResult<Result>>,
+): ActorMethod<State, Parameters, Result>;
+/**
+ * Declares a method without parameters.
+ *
+ * @example
+ * const reset = method((counter: { count: number }) => void (counter.count = 0));
+ */
+export function method<State, Result>(
+  run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>,
+): ActorMethod<State, [], Result>;
+export function method(...given: unknown[]): unknown {
+  const [parameters, run] = given.length === 1 ? [[], given[0]] : given;
+  checkParameters("method", parameters);
+  if (typeof run !== "function")
+    throw usageError(`method: the last argument is ${kindOf(run)}: give a function`);
+  return Object.assign(run.bind(undefined), { parameters }); // a copy, since two methods may share a function
+}

@@ -1,0 +1,68 @@
+import type { ReservedMethodName } from "../api/actor-handles.ts";
+import type { Actor } from "../api/actors.ts";
+import { usageError } from "../errors.ts";
+import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
+import { isObject, kindOf } from "../runtime/value-kinds.ts";
+import { checkParameters } from "./actor-arguments.ts";
+import { dispatcherOf } from "./actor-dispatch.ts";
+import {
+  type CheckedKeyState,
+  checkedKeyState,
+  checkOptionNames,
+  STATE_OPTIONS,
+} from "./checked-key-state.ts";
+
+const RESERVED_NAMES: readonly string[] = [
+  "key",
+  "state",
+  "watch",
+  "with",
+  "then",
+  "toJSON",
+  "onAlarm",
+  "constructor",
+  "toString",
+  "valueOf",
+  "__proto__",
+] satisfies ReservedMethodName[];
+
+export interface CheckedActor extends CheckedKeyState {
+  readonly prefix: string;
+  readonly methodNames: readonly string[];
+}
+
+/** Each copy of this module checks a declaration once. A program may load several, as with the package for tests. */
+const checkedActors = new WeakMap<object, CheckedActor>();
+
+/** Checks a result of `actor`, and turns it into handlers of a state. Throws `invalid_argument`, and `too_large` for a long prefix. */
+export function checkedActor(what: string, given: unknown): CheckedActor {
+  if (!isObject(given))
+    throw usageError(
+      `${what}: the actor is ${kindOf(given)}: give actor({ prefix, initial, methods })`,
+    );
+  const known = checkedActors.get(given);
+  if (known !== undefined) return known;
+  checkOptionNames(what, given, ["prefix", "initial", "methods", ...STATE_OPTIONS]);
+  const { prefix, methods, ...options } = given as Actor<object>;
+  if (typeof prefix !== "string")
+    throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
+  checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
+  checkMethods(`${what}.methods`, methods);
+  const keyState = checkedKeyState(what, { ...options, onMessage: dispatcherOf(methods) }, "all");
+  const checked = { ...keyState, prefix, methodNames: Object.keys(methods) };
+  checkedActors.set(given, checked);
+  return checked;
+}
+
+function checkMethods(what: string, methods: unknown): void {
+  const example = "method([String], (state, step, text) => …)";
+  if (!isObject(methods) || Object.keys(methods).length === 0)
+    throw usageError(`${what} has no method: give an object such as { say: ${example} }`);
+  for (const [name, method] of Object.entries(methods)) {
+    if (RESERVED_NAMES.includes(name))
+      throw usageError(`${what}: the name ${name} is reserved: rename the method`);
+    if (typeof method !== "function" || !("parameters" in method))
+      throw usageError(`${what}.${name} declares no parameters: give ${example}`);
+    checkParameters(`${what}.${name}`, method.parameters);
+  }
+}

@@ -1,0 +1,89 @@
+// Checks the declaration of one prefix's handlers.
+import type { KeyState } from "../api/key-states.ts";
+import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
+import { usageError } from "../errors.ts";
+import { isObject, kindOf } from "../runtime/value-kinds.ts";
+import { type InitialFields, StateJson } from "./state-json.ts";
+import { MAX_STATE_VERSION } from "./state-version.ts";
+
+/** Maximum of `alarmTimeoutMs`: the longest delay of a timer. */
+export const MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
+/** Default and maximum of `maxConcurrentAlarms`. */
+export const MAX_CONCURRENT_ALARMS = 192;
+
+/** The options that `keyState` and `actor` share. */
+export const STATE_OPTIONS: readonly string[] = [
+  "onAlarm",
+  "alarmTimeoutMs",
+  "maxConcurrentAlarms",
+  "version",
+  "migrate",
+];
+
+export interface CheckedKeyState {
+  readonly handlers: KeyState<object>;
+  readonly json: StateJson;
+  /** Null without `onAlarm`. */
+  readonly alarmTimeoutMs: number | null;
+}
+
+/** Checks one value of `keyStates`. Throws `invalid_argument`. */
+export function checkedKeyState(
+  what: string,
+  given: unknown,
+  initialFields: InitialFields = "required",
+): CheckedKeyState {
+  if (!isObject(given))
+    throw usageError(`${what} is ${kindOf(given)}: give keyState({ initial, onMessage })`);
+  checkOptionNames(what, given, ["initial", "onMessage", ...STATE_OPTIONS]);
+  const handlers = given as KeyState<object>;
+  const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
+  checkVersion(what, handlers);
+  const json = new StateJson(`${what}.initial`, handlers, initialFields);
+  if (typeof onMessage !== "function")
+    throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
+  if (onAlarm === undefined) {
+    if (alarmTimeoutMs === undefined) return { handlers, json, alarmTimeoutMs: null };
+    throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
+  }
+  if (typeof onAlarm !== "function")
+    throw usageError(`${what}.onAlarm is ${kindOf(onAlarm)}: give a function`);
+  const timeoutMs = alarmTimeoutMs === undefined ? DEFAULT_ALARM_TIMEOUT_MS : alarmTimeoutMs;
+  if (typeof timeoutMs !== "number" || !(timeoutMs > 0 && timeoutMs <= MAX_ALARM_TIMEOUT_MS)) {
+    const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
+    throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
+  }
+  return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+}
+
+function checkAlarmLimit(what: string, handlers: KeyState<object>): void {
+  const { maxConcurrentAlarms: limit, onAlarm } = handlers;
+  if (limit === undefined) return;
+  if (onAlarm === undefined)
+    throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
+    throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
+}
+
+function checkVersion(what: string, { version = 1, migrate }: KeyState<object>): void {
+  if (!Number.isInteger(version) || version < 1 || version > MAX_STATE_VERSION)
+    throw usageError(
+      `${what}.version is invalid: give a whole number from 1 to ${MAX_STATE_VERSION}`,
+    );
+  if (version === 1 && migrate !== undefined)
+    throw usageError(
+      `${what}.migrate has no effect without a version above 1: add one, or drop it`,
+    );
+  if (version > 1 && typeof migrate !== "function") {
+    const fix = `give a function that turns an older state into one of version ${version}`;
+    throw usageError(`${what}.migrate is ${kindOf(migrate)}: ${fix}`);
+  }
+}
+
+/** Throws `invalid_argument` for an option without one of these names. */
+export function checkOptionNames(what: string, given: object, names: readonly string[]): void {
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
+}

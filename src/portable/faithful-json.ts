@@ -1,0 +1,138 @@
+// Encodes and decodes JSON without changing a value in silence: for states, arguments and results.
+import { isObject, kindOf } from "../runtime/value-kinds.ts";
+
+/** Maximum characters of a field's path in an error. The keys of a map may be long. */
+const MAX_PATH_CHARACTERS = 100;
+
+/** Each integer with fewer digits is a safe integer. */
+const MANY_DIGITS = /\d{16}/;
+const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
+const PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
+
+export type Fields = Record<string, unknown>;
+type Fail = (problem: string) => Error;
+
+/** A value that JSON would not return as it is. `path` leads from the top to the value. */
+interface Misfit {
+  readonly path: readonly (string | number)[];
+  readonly kind: string;
+}
+
+/** The fields of a JSON object; null for any other text. */
+export function parseJsonObject(text: string): Fields | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) ? (value as Fields) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Runs a recursive walk through a state, and replaces an overflow of the stack by the error of `fail`. */
+export function unlessTooDeep<T>(walk: () => T, fail: Fail): T {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail("is nested too deeply") : error;
+  }
+}
+
+/**
+ * The JSON of a value. Throws the error of `fail` if JSON would drop or change a part. An array with a named property
+ * goes to `onLost` instead, if that is given.
+ */
+export function faithfulJson(value: unknown, fail: Fail, onLost?: (field: string) => void): string {
+  if (isPlainScalar(value)) return JSON.stringify(value);
+  const encode = () => {
+    const misfit = misfitOf(value, { parents: [], path: [], onLost });
+    if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(value);
+  };
+  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+}
+
+/** Throws the error of `fail` if `JSON.parse` has rounded an integer of `text` in `parsed`, or only in its `field`. */
+export function checkIntegers(text: string, parsed: unknown, fail: Fail, field?: string): void {
+  if (!MANY_DIGITS.test(text)) return;
+  const failDeep = (problem: string) => fail(`${problem}: use fewer levels`);
+  const rounded = unlessTooDeep(() => roundedInteger(text, parsed, field), failDeep);
+  if (rounded !== null) throw fail(`${describe(rounded)}: store that number as a string`);
+}
+
+function isPlainScalar(value: unknown): boolean {
+  const type = typeof value;
+  return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
+}
+
+/** The objects and the names that lead to a value. */
+interface Walk {
+  readonly parents: object[];
+  readonly path: (string | number)[];
+  readonly onLost: ((field: string) => void) | undefined;
+}
+
+/** The first value that JSON would drop or change. A field that is undefined counts as absent. */
+function misfitOf(value: unknown, walk: Walk): Misfit | null {
+  const { parents, path, onLost } = walk;
+  if (typeof value !== "object" || value === null)
+    return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
+  if (parents.includes(value)) return { path, kind: "a cycle" };
+  const isArray = Array.isArray(value);
+  if (!isArray && !isPlain(value))
+    return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
+  parents.push(value);
+  for (const name of isArray ? value.keys() : Object.keys(value)) {
+    const field = (value as Fields)[name];
+    if (isPlainScalar(field) || (field === undefined && !isArray)) continue;
+    path.push(name);
+    const misfit = misfitOf(field, walk);
+    if (misfit !== null) return misfit;
+    path.pop();
+  }
+  parents.pop();
+  if (!isArray || Object.values(value).length === value.length) return null;
+  onLost?.(pathText(path));
+  return onLost ? null : { path, kind: "an array with a named property" };
+}
+
+/** Also accepts the plain objects of another realm, as in tests under Jest. */
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+/**
+ * An integer of the text that `JSON.parse` has rounded, so the next commit would change it. Node 20 does not give a
+ * reviver the source text, so a second parse has these integers as strings.
+ */
+function roundedInteger(text: string, parsed: unknown, field?: string): Misfit | null {
+  const isRounded = (token: string) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+  const quoted = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? '""' : token));
+  if (quoted === text) return null;
+  const partOf = (whole: unknown) =>
+    field === undefined ? whole : { [field]: (whole as Fields)[field] };
+  const path = firstDifference(partOf(parsed), partOf(JSON.parse(quoted)));
+  return path && { path, kind: "an integer that JavaScript would round" };
+}
+
+/** The path of the first value that differs between two values of the same shape. */
+function firstDifference(first: unknown, second: unknown): string[] | null {
+  if (typeof first !== "object" || first === null) return first === second ? null : [];
+  for (const [name, value] of Object.entries(first)) {
+    const path = firstDifference(value, (second as Fields)[name]);
+    if (path !== null) return [name, ...path];
+  }
+  return null;
+}
+
+export function describe({ path, kind }: Misfit): string {
+  return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
+}
+
+export function quotePath(path: Misfit["path"]): string {
+  return JSON.stringify(pathText(path));
+}
+
+export function pathText(path: Misfit["path"]): string {
+  return path.join(".").slice(0, MAX_PATH_CHARACTERS);
+}

@@ -1,0 +1,17 @@
+// The version of a state, for nodes and for handlers.
+import { HedgerowError } from "../errors.ts";
+
+/** The top-level field of a stored state that has its version, if that is above 1. */
+export const VERSION_FIELD = "__hedgerow_version";
+export const MAX_STATE_VERSION = 999_999_999;
+
+/** A state without a valid version has version 1. */
+export function versionOfFields(state: Readonly<Record<string, unknown>> | null): number {
+  const version = state?.[VERSION_FIELD];
+  return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
+}
+
+export function newerStateError(key: string, stored: number, handler: number): HedgerowError {
+  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
+  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+}

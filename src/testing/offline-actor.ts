@@ -1,0 +1,109 @@
+import type { ActorCalls, CallableActor } from "../api/actor-handles.ts";
+import type { ClusterMember } from "../client/node.ts";
+import { actorCalls, actorKey } from "../portable/actor-handle.ts";
+import { checkedActor } from "../portable/checked-actor.ts";
+import { checkOptionNames } from "../portable/checked-key-state.ts";
+import { faithfulJson } from "../portable/faithful-json.ts";
+import { checkedStateJson, withVersion } from "../portable/state-json.ts";
+import { MemoryKey } from "./memory-key.ts";
+import { OfflineClock } from "./offline-clock.ts";
+
+export interface OfflineActorOptions<State> {
+  /** `step.key` is the actor's prefix and this id. Default "offline". */
+  readonly id?: string | undefined;
+  /** The state at the start, in the current version. Fields that it lacks get their initial values. */
+  readonly state?: Partial<State> | undefined;
+  /**
+   * In place of `state`, the key's stored value, as JSON or as an object. It has version 1 unless its field
+   * `__hedgerow_version` names another, so it tests `migrate`.
+   */
+  readonly stored?: string | object | undefined;
+  /** The time at the start. Default: now. */
+  readonly time?: Date | undefined;
+  /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
+  readonly node?: Partial<ClusterMember> | undefined;
+}
+
+/** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
+export interface OfflineActor<State, Methods> {
+  /** The actor's methods, with a caller's results and errors. As on a node, a call first fires a due alarm. */
+  readonly call: ActorCalls<Methods>;
+  /** A copy of the state; the initial state if none is stored. */
+  readonly state: State;
+  /** The stored JSON; null if there is none. */
+  readonly stored: string | null;
+  /** Time of the pending alarm; null if there is none. */
+  readonly alarmTime: Date | null;
+  /** The value of `step.time`. It stands still, except when you set it, `advance` or `ringAlarm`. */
+  time: Date;
+  /**
+   * Moves the time forward. An alarm that becomes due fires at the next call, or by `ringAlarm`.
+   *
+   * @example
+   * auction.advance(60_000);
+   */
+  advance(ms: number): void;
+  /**
+   * Moves the time to that of the alarm, if that is later, and runs `onAlarm`. Throws `not_found` without an alarm. After
+   * `handler_failed` the alarm stays.
+   *
+   * @example
+   * await auction.ringAlarm();
+   */
+  ringAlarm(): Promise<void>;
+}
+
+/**
+ * Returns an actor for unit tests, which needs no node. Its calls, results and state pass through JSON, as on a node.
+ * Throws `invalid_argument` for an invalid declaration or state.
+ *
+ * @example
+ * const auction = offlineActor(Auction);
+ * await auction.call.open(60);
+ * await auction.ringAlarm();
+ * console.log(auction.state.status);
+ */
+export function offlineActor<State extends object, Methods>(
+  declaration: CallableActor<State, Methods>,
+  options: OfflineActorOptions<NoInfer<State>> = {},
+): OfflineActor<State, Methods> {
+  const keyState = checkedActor("offlineActor", declaration);
+  checkOptionNames("offlineActor", options, ["id", "state", "stored", "time", "node"]);
+  const clock = new OfflineClock();
+  const { id = "offline", time = new Date(clock.nowMs()), node } = options;
+  clock.set("offlineActor: time", time);
+  const key = actorKey("offlineActor", keyState, id);
+  const stored = storedOf(options, keyState.json.version);
+  const memory = new MemoryKey({ prefix: keyState.prefix, key, keyState, stored, clock, node });
+  const send = (message: string) =>
+    memory.send(new TextEncoder().encode(message), "due alarm first");
+  return {
+    call: actorCalls(keyState, key, send),
+    get state() {
+      return memory.decode() as State;
+    },
+    get stored() {
+      return memory.stored;
+    },
+    get alarmTime() {
+      return memory.alarm && new Date(memory.alarm.at);
+    },
+    get time() {
+      return new Date(clock.nowMs());
+    },
+    set time(given) {
+      clock.set("time", given);
+    },
+    advance: (ms) => clock.advance(ms),
+    ringAlarm: () => memory.ringAlarm(),
+  };
+}
+
+function storedOf({ state, stored }: OfflineActorOptions<object>, version: number): string | null {
+  if (state !== undefined && stored !== undefined)
+    throw new TypeError("offlineActor: state and stored exclude each other: remove one");
+  if (state !== undefined)
+    return withVersion(checkedStateJson("offlineActor: state", state, version), version);
+  if (stored === undefined || typeof stored === "string") return stored ?? null;
+  return faithfulJson(stored, (problem) => new TypeError(`offlineActor: stored ${problem}`));
+}

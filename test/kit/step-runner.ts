@@ -1,0 +1,12 @@
+import { type Logger, silentLogger } from "../../src/observe/logger.ts";
+import { checkedPrefixes } from "../../src/portable/checked-prefixes.ts";
+import { KeyStateRunner } from "../../src/portable/run-step.ts";
+
+/** The runner of the options `keyStates` and `actors`. Its own clock stands at 0. */
+export function stepRunnerOf(
+  handlers: { readonly keyStates?: unknown; readonly actors?: unknown },
+  { node = null, logger = silentLogger }: { node?: unknown; logger?: Logger } = {},
+): KeyStateRunner {
+  const clock = { wallMicros: () => 0 };
+  return new KeyStateRunner(checkedPrefixes("", handlers), { node: () => node, clock, logger });
+}

@@ -42,6 +42,12 @@ def test_flags_reach_the_node(hedgerow_node: Node) -> None:
     assert [member.name for member in hedgerow_node.client.list_members()] == ["mine"]
 
 
+def test_without_options_a_service_replaces_the_demo_at_once(hedgerow_node: Node) -> None:
+    assert b"received the message" in hedgerow_node.client.send("a")
+    with hedgerow.attach(hedgerow_node.address, on_send=lambda data, message: "the service"):
+        assert hedgerow_node.client.send("a") == b"the service"
+
+
 @pytest.mark.hedgerow(attach=True)
 def test_with_attach_a_process_can_attach_and_the_node_has_shards(hedgerow_node: Node) -> None:
     url = f"{hedgerow_node.address}/hedgerow.v1.HedgerowService/Attach"

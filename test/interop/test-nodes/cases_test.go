@@ -75,6 +75,18 @@ func TestZeroClaimsLastForeverAndAreNoFence(t *testing.T) {
 	}
 }
 
+func TestWithoutOptionsAServiceReplacesTheDemoAtOnce(t *testing.T) {
+	node := hedgerowtest.Start(t)
+	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{
+		OnSend: func(context.Context, hedgerow.Message) ([]byte, error) { return []byte("the service"), nil },
+	})
+	check(t, err)
+	defer service.Close()
+	if reply, err := node.Client.Send(t.Context(), nil); string(reply) != "the service" {
+		t.Fatal(string(reply), err)
+	}
+}
+
 func TestWithAttachAServiceOwnsKeys(t *testing.T) {
 	node := hedgerowtest.Start(t, hedgerowtest.Attach())
 	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{

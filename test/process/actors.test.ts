@@ -1,0 +1,145 @@
+// Typed actors on real nodes: served by the library, and by an attached process.
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { attach, connect } from "../../src/client/node.ts";
+import {
+  type Actors,
+  actor,
+  type Cluster,
+  Integer,
+  method,
+  Rejected,
+  silentLogger,
+  textOf,
+} from "../../src/index.ts";
+import { atEnd } from "../kit/at-end.ts";
+import { testFolder } from "../kit/cli/process-kit.ts";
+import { serve } from "../kit/cli/serve-kit.ts";
+import { RELEASE_DD91C41B } from "../kit/released.ts";
+import { STALL_PROOF, start } from "../kit/started.ts";
+import { failureOf, until } from "../kit/wait.ts";
+
+const FLAGS = ["--attach", "--shards", "3", "--state-prefix", "shows/"];
+const QUIET = { logger: silentLogger, timeoutMs: 60_000 };
+
+const Unversioned = actor({
+  prefix: "shows/",
+  initial: { takings: 0, endedAt: 0 },
+  methods: {
+    sell: method([Integer], (show, _step, price) => {
+      show.takings += price;
+      if (price <= 0) throw new Rejected("too_low");
+      return show.takings;
+    }),
+    endIn: method([Integer], (_show, step, ms) => {
+      step.setAlarmAt(new Date(step.time.getTime() + ms));
+      return step.time.getTime() + ms;
+    }),
+    remove: method((_show, step) => step.delete()),
+  },
+  onAlarm(show, step) {
+    show.endedAt = step.time.getTime();
+  },
+});
+const Show = actor({
+  ...Unversioned,
+  version: 2,
+  migrate: ({ revenue }) => ({ takings: revenue }),
+});
+
+async function startLibrary(actors: Actors): Promise<Cluster> {
+  const store = `sqlite:${await testFolder()}/hedgerow.db`;
+  return await start({
+    ...STALL_PROOF,
+    store,
+    address: "127.0.0.1:0",
+    tls: "none",
+    logger: silentLogger,
+    shards: 3,
+    actors,
+  });
+}
+
+/** Returns a client that only connects. */
+async function startAttached(actors: Actors): Promise<Cluster> {
+  const { url } = await serve(await testFolder(), FLAGS);
+  const clients = [await attach(url, { ...QUIET, actors }), connect(url, QUIET)] as const;
+  for (const client of clients) atEnd(() => client.close());
+  return clients[1];
+}
+
+describe.each([
+  ["the library", startLibrary],
+  ["an attached process", startAttached],
+])("in %s", (_, startWith) => {
+  test("an actor takes calls, refuses wrong ones, migrates, fires its alarm at a time, and is watched", async () => {
+    const cluster = await startWith([Show]);
+    const show = cluster.actor(Show, "7");
+    const watch = show.watch();
+    const next = async () => (await watch.next()).value;
+    expect([await show.state(), await next()]).toEqual([Show.initial, Show.initial]);
+
+    await cluster.put(show.key, '{"revenue":500}');
+    expect([(await show.state()).takings, (await next()).takings]).toEqual([500, 500]);
+    expect(await show.with({ timeoutMs: 60_000 }).sell(1)).toBe(501);
+    expect(textOf(await cluster.sendToOwner(show.key, '{"method":"sell","args":[2]}'))).toBe("503");
+    expect([await next(), await next()]).toEqual(
+      [501, 503].map((takings) => ({ takings, endedAt: 0 })),
+    );
+
+    const Later = actor({ ...Show, methods: { refund: method(() => {}) } });
+    expect(await failureOf(show.sell(-1))).toMatchObject({
+      code: "rejected",
+      rejection: { code: "too_low" },
+    });
+    expect(await failureOf(show.sell("1" as never))).toMatchObject({ code: "invalid_argument" });
+    expect(await failureOf(cluster.actor(Later, "7").refund())).toMatchObject({
+      code: "no_handler",
+    });
+    expect(await failureOf(cluster.sendToOwner(show.key, "sell"))).toMatchObject({
+      rejection: { code: "hedgerow.invalid_call" },
+    });
+    expect((await cluster.getEntry(show.key))?.value).toBe(
+      '{"__hedgerow_version":2,"takings":503,"endedAt":0}',
+    );
+
+    const later = await show.endIn(3_600_000);
+    expect(JSON.parse(`${(await cluster.getEntry(`__alarms/${show.key}`))?.value}`)).toEqual({
+      at: later,
+    });
+    const deadline = await show.endIn(50);
+    expect((await next()).endedAt).toBeGreaterThanOrEqual(deadline);
+    await show.remove();
+    expect(await next()).toEqual(Show.initial);
+    const waiting = watch.next();
+    await watch.return?.();
+    expect((await waiting).done).toBe(true);
+
+    const aborter = new AbortController();
+    for await (const _ of show.watch({ signal: aborter.signal })) aborter.abort();
+
+    await cluster.put(show.key, '{"__hedgerow_version":3}');
+    const newer = { code: "no_handler", message: expect.stringContaining("has version 3") };
+    expect(await failureOf(show.state())).toMatchObject(newer);
+    expect(await failureOf(show.watch().next())).toMatchObject(newer);
+    expect(await failureOf(show.sell(1))).toMatchObject(newer);
+    await cluster.put(show.key, '{"__hedgerow_version":2,"takings":"many"}');
+    expect(await failureOf(show.watch().next())).toMatchObject({ code: "handler_failed" });
+  });
+});
+
+test("a node of 0.6.0 is refused for a version, and serves an actor without one", async () => {
+  const folder = await testFolder();
+  const program = [process.execPath, await RELEASE_DD91C41B.extract(join(folder, "release"))];
+  const { url } = await serve(folder, FLAGS, program);
+  expect(await failureOf(attach(url, { ...QUIET, actors: [Show] }))).toMatchObject({
+    code: "not_supported",
+    message: expect.stringContaining("checks no versions"),
+  });
+  const attached = await attach(url, { ...QUIET, actors: [Unversioned] });
+  atEnd(() => attached.close());
+  const show = attached.actor(Unversioned, "7");
+  const before = Date.now();
+  expect(await show.endIn(50)).toBeWithin(before, Date.now() + 1_000);
+  await until("the alarm", async () => (await show.state()).endedAt >= before);
+});

@@ -1,0 +1,125 @@
+// What a step leaves is what the next one sees, or there is an error or a warning.
+import { expect, test } from "bun:test";
+import { isDeepStrictEqual } from "node:util";
+import fc from "fast-check";
+import { actor, HedgerowError, method } from "../../../src/index.ts";
+import { BASE_SEED } from "../../kit/seeds.ts";
+import { stepsOf } from "./actor-kit.ts";
+
+type State = Record<string, unknown>;
+
+const name = fc.constantFrom(
+  "a",
+  "b",
+  "c",
+  "",
+  "0",
+  "__proto__",
+  "toJSON",
+  "constructor",
+  "length",
+);
+const objectOf = (field: fc.Arbitrary<unknown>) =>
+  fc
+    .array(fc.tuple(name, field), { maxLength: 4 })
+    .map((fields): State => Object.fromEntries(fields));
+const plain = fc.oneof(
+  fc.constant(null),
+  fc.boolean(),
+  fc.string({ unit: "binary" }),
+  fc.constantFrom(
+    "\ud800",
+    '"12345678901234567891"',
+    "__hedgerow_version",
+    2 ** 53,
+    1e20,
+    2 ** 70,
+    -0,
+  ),
+  fc.double({ noNaN: true, noDefaultInfinity: true }),
+);
+const odd = fc.constantFrom<unknown>(
+  ...[
+    undefined,
+    Number.NaN,
+    Infinity,
+    1n,
+    () => 1,
+    Symbol("s"),
+    new Date(0),
+    new Map([[1, 2]]),
+    new Set([1]),
+  ],
+  ...[
+    new Uint8Array(1),
+    new Array(2),
+    Object(1),
+    /a/,
+    new (class Board {})(),
+    { __hedgerow_version: 5 },
+  ],
+  ...[Object.assign([1], { name: 1 }), Object.assign([], { [-1]: 1 })],
+);
+const valueOf = (leaf: fc.Arbitrary<unknown>) =>
+  fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 3 },
+      leaf,
+      fc.array(tie("value"), { maxLength: 3 }),
+      objectOf(tie("value")),
+    ),
+  })).value;
+const anyValue = valueOf(fc.oneof({ arbitrary: plain, weight: 6 }, { arbitrary: odd, weight: 1 }));
+
+/** A field that is undefined counts as absent, and -0 as 0. */
+function normalized(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value === 0 ? 0 : value;
+  const isArray = Array.isArray(value);
+  if (!isArray && Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined || isArray);
+  return [isArray && value.length, new Map(fields.map(([key, field]) => [key, normalized(field)]))];
+}
+
+/** Runs the property. `store` stands between the two steps. Returns the number of each kind of end. */
+async function checkSteps(store: (state: string) => string) {
+  const ends = { kept: 0, failed: 0, warned: 0 };
+  const property = fc.asyncProperty(
+    objectOf(valueOf(plain)),
+    objectOf(anyValue),
+    fc.boolean(),
+    async (initial, fields, hasVersion) => {
+      const states: unknown[] = [];
+      const change = method((state: State) => {
+        Object.defineProperties(state, Object.getOwnPropertyDescriptors(fields));
+        states.push(normalized(state));
+      });
+      const read = method((state: State) => void states.push(normalized(state)));
+      const version = hasVersion && { version: 2, migrate: () => ({}) };
+      const { send, warnings } = stepsOf({
+        actors: [actor({ prefix: "a/", initial, methods: { change, read }, ...version })],
+      });
+      const first = await send('{"method":"change"}').catch((error: unknown) => {
+        if (!HedgerowError.is(error, "handler_failed")) throw error;
+      });
+      if (first === undefined) return void ends.failed++;
+      if (warnings.length > 0) return void ends.warned++; // the next step's warning of a new field excuses nothing
+      await send('{"method":"read"}', first.state === undefined ? null : store(first.state));
+      ends.kept++;
+      return isDeepStrictEqual(states[0], states[1]);
+    },
+  );
+  await fc.assert(property, { seed: BASE_SEED, numRuns: 2_000, endOnFailure: true });
+  return ends;
+}
+
+test("for any initial state and change, the next step sees the change, or the first step fails or warns", async () => {
+  const { kept, failed, warned } = await checkSteps((state) => state);
+  expect([kept > 500, failed > 100, warned > 0]).toEqual([true, true, true]);
+});
+
+test.each<[string, (state: string) => string]>([
+  ["the version", (state) => state.replace(/^\{"__hedgerow_version":2,?/, "{")],
+  ["a sign", (state) => state.replace(/:-(?=\d)/, ":")],
+])("control: a store that loses %s is found", async (_, store) => {
+  await expect(checkSteps(store)).rejects.toThrow("Property failed");
+});

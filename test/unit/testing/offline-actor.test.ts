@@ -1,0 +1,119 @@
+import { expect, test } from "bun:test";
+import { inspect } from "node:util";
+import type { CallableActor } from "../../../src/api/actor-handles.ts";
+import { actor, keyState, method } from "../../../src/index.ts";
+import { offlineActor, offlineKey } from "../../../src/testing/index.ts";
+import { failureOf } from "../../kit/wait.ts";
+
+type Calls = Record<"open" | "bid", { "~call": (...args: unknown[]) => Promise<unknown> }>;
+const EXAMPLE = "../../../examples/actors/auction.mjs"; // this project's type check reads no JavaScript
+const Auction: CallableActor<Record<string, unknown>, Calls> = (await import(EXAMPLE)).Auction;
+const NOON = new Date("2030-01-01T12:00:00Z");
+const after = (ms: number) => new Date(NOON.getTime() + ms);
+
+test("the auction takes higher bids until its alarm closes it", async () => {
+  const auction = offlineActor(Auction, { time: NOON });
+  expect([auction.state.status, auction.stored, auction.alarmTime]).toEqual(["new", null, null]);
+  expect(await auction.call.open(60)).toBeNull();
+  expect(auction.alarmTime).toEqual(after(60_000));
+  auction.advance(59_999);
+  expect(await auction.call.bid("ann", 10)).toBe(10);
+  expect(await failureOf(auction.call.bid("bob", 10))).toMatchObject({
+    rejection: { code: "too_low" },
+  });
+  await auction.ringAlarm();
+  expect([auction.time, auction.alarmTime]).toEqual([after(60_000), null]);
+  const deadline = "2030-01-01T12:01:00.000Z";
+  expect(auction.state).toEqual({ status: "closed", price: 10, bidder: "ann", deadline });
+});
+
+test("the auction refuses a wrong and a missing argument at run time", async () => {
+  const auction = offlineActor(Auction, {
+    state: { status: "open", deadline: "2999-01-01T00:00:00Z" },
+  });
+  const { bid } = auction.call;
+  for (const [args, problem] of [
+    [["ann", "lots"], "bid: argument 2: expected an integer, got a string"],
+    [["ann"], "bid: expected 2 arguments, got 1"],
+    [["ann", new Date()], "bid: argument 2 is an instance of Date"],
+    [[undefined, 1], "bid: argument 1 is undefined"],
+  ] as const) {
+    const message = expect.stringContaining(problem);
+    expect(await failureOf(bid(...args))).toMatchObject({ code: "invalid_argument", message });
+  }
+  expect(auction.state.price).toBe(0);
+});
+
+test("a call first fires a due alarm, and never gets its error", async () => {
+  const attempts: number[] = [];
+  const Timer = actor({
+    prefix: "timers/",
+    initial: { rings: 0 },
+    methods: { start: method((_, step) => step.setAlarm(5)), read: method(({ rings }) => rings) },
+    onAlarm(timer, step) {
+      if (attempts.push(step.attempt) === 1) throw new Error("failing on purpose");
+      timer.rings++;
+    },
+  });
+  const timer = offlineActor(Timer, { time: NOON });
+  await timer.call.start();
+  timer.time = after(4);
+  expect([await timer.call.read(), attempts]).toEqual([0, []]);
+  timer.advance(1);
+  expect([await timer.call.read(), await timer.call.read(), attempts]).toEqual([0, 1, [1, 2]]);
+});
+
+test("a stored value tests migrate, and a given state has the current version", async () => {
+  const Show = actor({
+    prefix: "shows/",
+    initial: { takings: 0 },
+    version: 2,
+    migrate: ({ revenue }) => ({ takings: revenue }),
+    methods: { sell: method((show) => ++show.takings) },
+  });
+  const show = offlineActor(Show, { stored: { revenue: 500 } });
+  expect([show.state.takings, await show.call.sell()]).toEqual([500, 501]);
+  expect(show.stored).toBe('{"__hedgerow_version":2,"takings":501}');
+  expect(offlineActor(Show, { state: { takings: 7 } }).state.takings).toBe(7);
+  const newer = offlineActor(Show, { stored: '{"__hedgerow_version":3}' });
+  expect(await failureOf(newer.call.sell())).toMatchObject({ code: "no_handler" });
+  expect(inspect(show)).toContain("sell");
+});
+
+test.each<[object, string]>([
+  [{ state: {}, stored: "{}" }, "exclude each other"],
+  [{ time: 5 }, "time is invalid"],
+  [{ id: "" }, "the id is empty"],
+  [{ key: "7" }, 'no option "key"'],
+])("offlineActor refuses %j", (options, problem) => {
+  expect(() => offlineActor(Auction, options)).toThrow(problem);
+});
+
+test("an offline key's alarm moves its time, but no message fires it", async () => {
+  const handlers = keyState({
+    initial: { rungAt: 0, shownAt: 0 },
+    onMessage(state, _, step) {
+      state.shownAt = step.alarmTime?.getTime() ?? 0;
+      if (step.alarmTime === null) step.setAlarm(3_600_000);
+    },
+    onAlarm(state, step) {
+      state.rungAt = step.time.getTime();
+    },
+  });
+  const set = offlineKey(handlers, { time: NOON });
+  await set.send("");
+  set.time = after(7_200_000);
+  await set.send("");
+  expect(set.state).toEqual({ rungAt: 0, shownAt: after(3_600_000).getTime() });
+  await set.ringAlarm();
+  expect(set.state?.rungAt).toBe(after(7_200_000).getTime());
+
+  const start = Date.now();
+  const following = offlineKey(handlers);
+  await following.send("");
+  await following.ringAlarm();
+  expect(following.state?.rungAt).toBeGreaterThanOrEqual(start + 3_600_000);
+  await following.send("");
+  await following.send("");
+  expect(following.state?.shownAt).toBeLessThanOrEqual(Date.now() + 3_600_000); // as in 0.6.0
+});

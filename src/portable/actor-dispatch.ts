@@ -56,8 +56,13 @@ function decodeCall(data: Uint8Array): { method: string; args: readonly unknown[
     const fix = 'send JSON such as {"method":"add","args":[1]}';
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
   }
-  checkIntegers(text, call, invalidCall, "args");
+  if (args.some(mayBeRounded)) checkIntegers(text, call, invalidCall, "args");
   return { method, args };
+}
+
+/** Spares most calls the search of their text. */
+function mayBeRounded(value: unknown): boolean {
+  return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";
 }
 
 function invalidCall(problem: string): Rejected {

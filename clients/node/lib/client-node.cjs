@@ -934,8 +934,12 @@ function decodeCall(data) {
     const fix = 'send JSON such as {"method":"add","args":[1]}';
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
   }
-  checkIntegers(text, call, invalidCall, "args");
+  if (args.some(mayBeRounded))
+    checkIntegers(text, call, invalidCall, "args");
   return { method, args };
+}
+function mayBeRounded(value) {
+  return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";
 }
 function invalidCall(problem) {
   return new Rejected(INVALID_CALL, `the call ${problem}`);

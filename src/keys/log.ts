@@ -5,6 +5,7 @@ import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 import type { GetOptions, PutOptions, PutResult } from "../api/keys.ts";
 import { commitRoutes, CommitServer } from "./commit/commit-calls.ts";
+import { CommitObservers } from "./commit/commit-observers.ts";
 import { Committer, type CommitterOptions } from "./commit/committer.ts";
 import { LogClock } from "./commit/log-clock.ts";
 import { LogTimeReader } from "./commit/log-time-reader.ts";
@@ -41,6 +42,7 @@ export class Log {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[];
   readonly statePrefixes: StatePrefixes;
+  readonly commits = new CommitObservers();
   readonly #parts: LogParts | null;
 
   constructor(options: LogOptions) {
@@ -51,7 +53,10 @@ export class Log {
     this.statePrefixes = statePrefixes;
     this.#parts =
       promotions &&
-      openParts({ ...options, store: promotions.store, promotions, purgeDue, statePrefixes });
+      openParts(
+        { ...options, store: promotions.store, promotions, purgeDue, statePrefixes },
+        this.commits,
+      );
     this.routes = [
       ...commitRoutes(() => this.#open().server),
       serve(LogService.method.reportDueRows, async () => {
@@ -128,7 +133,7 @@ export class Log {
   }
 }
 
-function openParts(options: StoredLogOptions): LogParts {
+function openParts(options: StoredLogOptions, commits: CommitObservers): LogParts {
   const { runtime, directory, self } = options;
   const { clock } = runtime;
   const format = new LogFormat(options);
@@ -153,6 +158,7 @@ function openParts(options: StoredLogOptions): LogParts {
         rows.map(({ key }) => key),
       );
       expiry.committed(rows, timestamps);
+      if (timestamps !== null) commits.committed(rows, timestamps);
     },
     onKeyFailure: (error) => warner.warn(error.code, "cannot write a key", errorFields(error)),
   };

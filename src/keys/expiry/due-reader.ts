@@ -20,8 +20,8 @@ import type { Timeline } from "./timeline.ts";
 export const PAGE: PageSize = { count: 500, bytes: 1024 * 1024 };
 /** Milliseconds for which commits are collected for one read, or for one report. */
 const COLLECT_MS = 100;
-/** Minimum milliseconds between two reads on a store where each one scans all due rows. */
-const SCAN_GAP_MS = 5_000;
+/** Minimum milliseconds between two reads of changes on a store where each one scans its whole prefix. */
+export const SCAN_GAP_MS = 5_000;
 const REPORT_TIMEOUT_MS = 3_000;
 
 /** Reads each due row that is written during the term, whichever node or cluster commits it. */

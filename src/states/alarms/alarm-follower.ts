@@ -1,12 +1,16 @@
+import { entryOf } from "../../keys/entry.ts";
+import { SCAN_GAP_MS } from "../../keys/expiry/due-reader.ts";
 import type { Log } from "../../keys/log.ts";
-import { formatCursor } from "../../keys/read/cursor.ts";
+import { formatCursor, parseCursor } from "../../keys/read/cursor.ts";
 import { readDespiteOutages } from "../../keys/watch/watch-target.ts";
+import { onAbort } from "../../runtime/abort.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { LogStore } from "../../store/ports.ts";
 import { ALARM_ROWS } from "../stored-alarm.ts";
 import { type AlarmRow, type AlarmRowPage, alarmRowOf, readAlarmRows } from "./alarm-rows.ts";
 import type { AlarmWarner } from "./alarm-warner.ts";
+import { CommittedAlarms } from "./committed-alarms.ts";
 
 /** Milliseconds between two reads of changes. A busy prefix would otherwise cost a query for each commit. */
 const CHANGES_PAUSE_MS = 10;
@@ -14,8 +18,8 @@ const CHANGES_PAUSE_MS = 10;
 export interface AlarmFollowerOptions {
   readonly runtime: Runtime;
   readonly prefix: string;
-  readonly store: Pick<LogStore, "end" | "newest">;
-  readonly log: Pick<Log, "reader">;
+  readonly store: Pick<LogStore, "abilities" | "end" | "newest">;
+  readonly log: Pick<Log, "commits" | "reader">;
   readonly warner: AlarmWarner;
   /** Ends the watch and the scans. */
   readonly signal: AbortSignal;
@@ -23,11 +27,13 @@ export interface AlarmFollowerOptions {
 
 /**
  * Reads the alarms of one prefix: a watch follows the changes after a position, and scans find the older alarms. Both
- * run at once, and both outlast an outage of the store.
+ * run at once, and both outlast an outage of the store. On a store that scans for changes the watch pauses for seconds,
+ * and this node's own commits bring their alarms without a read.
  */
 export class AlarmFollower {
-  /** The keys that the watch has reported during a scan's read. The read may have older versions of them. */
+  /** The keys that have changed during a scan's read. The read may have older versions of them. */
   #changedDuringRead: Set<string> | null = null;
+  #isPaced = false;
 
   /** `onRows` may get a key's versions out of order. Its last call for a key has the newest version. */
   constructor(
@@ -36,8 +42,10 @@ export class AlarmFollower {
   ) {}
 
   /** The position for `watch`. Read it before the first scan. */
-  readPosition(): Promise<number> {
-    return this.#read(() => this.options.store.end());
+  async readPosition(): Promise<number> {
+    const { scansForChanges = false } = await this.#read(() => this.options.store.abilities());
+    this.#isPaced = scansForChanges;
+    return await this.#read(() => this.options.store.end());
   }
 
   /** Resolves when the signal aborts. Throws `expired` if changes are lost, and lasting errors of the store. */
@@ -45,13 +53,26 @@ export class AlarmFollower {
     const { log, runtime, signal, warner } = this.options;
     const prefix = ALARM_ROWS + this.options.prefix;
     const cursor = formatCursor({ at: position, snapshot: null }, prefix);
+    const committed = new CommittedAlarms(position);
+    if (this.#isPaced) {
+      const leave = log.commits.observe(prefix, (rows) =>
+        this.#report(committed.takeCommitted(rows.map((row) => alarmRowOf(entryOf(row))))),
+      );
+      onAbort(signal, leave);
+    }
     for await (const batch of log.reader.watchPrefix({ prefix, cursor, signal })) {
       if (batch.error) warner.warnOfFailure("read alarms", this.options.prefix, batch.error);
-      const rows = batch.entries.map(alarmRowOf);
-      for (const { key } of rows) this.#changedDuringRead?.add(key);
-      this.onRows(rows);
-      if (batch.synced && rows.length > 0) await sleep(runtime.clock, CHANGES_PAUSE_MS, signal);
+      const reached = parseCursor("the cursor of alarms", batch.cursor, prefix)?.at ?? position;
+      this.#report(committed.takeWatched(batch.entries.map(alarmRowOf), reached));
+      if (!batch.synced) continue;
+      if (this.#isPaced) await sleep(runtime.clock, SCAN_GAP_MS, signal);
+      else if (batch.entries.length > 0) await sleep(runtime.clock, CHANGES_PAUSE_MS, signal);
     }
+  }
+
+  #report(changes: readonly AlarmRow[]): void {
+    for (const { key } of changes) this.#changedDuringRead?.add(key);
+    this.onRows(changes);
   }
 
   /** Reads all stored alarms, and returns their numbers. Only one scan may run at a time. */

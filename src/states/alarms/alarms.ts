@@ -35,7 +35,7 @@ const FIND_RUNNING_MS = 1_000;
 
 export interface AlarmsOptions extends LeaderAccess {
   readonly store: LogStore;
-  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
+  readonly log: Pick<Log, "commits" | "reader" | "writer" | "statePrefixes">;
   /** Both are null if keys have no owners. */
   readonly owners: Pick<Owners, "ownerOf"> | null;
   readonly steps: Pick<KeySteps, "ring"> | null;

@@ -1,0 +1,33 @@
+import type { AlarmRow } from "./alarm-rows.ts";
+
+/** Maximum keys that are remembered while the watch is behind. Beyond them, an old version costs needless notices. */
+const MAX_KEYS = 100_000;
+
+/** Merges the alarms that this node commits with those of a watch that is seconds behind. No key goes back to an older version. */
+export class CommittedAlarms {
+  /** The timestamps of the committed rows that the watch has not reached, by their keys. */
+  readonly #ahead = new Map<string, number>();
+
+  /** `position` is the watch's. */
+  constructor(private position: number) {}
+
+  /** The rows of a commit that are new. The watch may have been faster than the commit's response. */
+  takeCommitted(rows: readonly AlarmRow[]): AlarmRow[] {
+    const fresh = rows.filter((row) => row.timestamp > this.position && !this.#isReplaced(row));
+    for (const { key, timestamp } of fresh)
+      if (this.#ahead.size < MAX_KEYS || this.#ahead.has(key)) this.#ahead.set(key, timestamp);
+    return fresh;
+  }
+
+  /** The rows of a batch of the watch that no known commit has replaced. The batch ends at `position`. */
+  takeWatched(rows: readonly AlarmRow[], position: number): AlarmRow[] {
+    const fresh = rows.filter((row) => !this.#isReplaced(row));
+    this.position = position;
+    for (const [key, timestamp] of this.#ahead) if (timestamp <= position) this.#ahead.delete(key);
+    return fresh;
+  }
+
+  #isReplaced({ key, timestamp }: AlarmRow): boolean {
+    return timestamp < (this.#ahead.get(key) ?? 0);
+  }
+}

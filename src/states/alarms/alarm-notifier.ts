@@ -166,7 +166,8 @@ export class AlarmNotifier {
 
   /** Pauses the alarm if its owner has accepted the notice. Returns whether the owner has. */
   #accept(alarm: TrackedAlarm, { cause, dueInMs = 0, error }: Response): boolean {
-    alarm.isInProgress = cause === "waiting";
+    // An attempt that has just ended is not late while the alarm's next version is on its way.
+    alarm.isInProgress = cause === "waiting" || (cause === "backlog" && alarm.isInProgress);
     const isJustSlow = cause === "waiting" && alarm.pauses < STUCK_PAUSES;
     alarm.reason = { cause: isJustSlow ? "backlog" : cause, error };
     if (!ACCEPTED.includes(cause)) return false;

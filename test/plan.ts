@@ -86,6 +86,7 @@ const SLOW_PROCESSES = inFolder(
   "game-example",
   "metrics",
   "spill",
+  "two-services",
   "browser/{alarms,clients,dev,operate}",
 );
 const FRAMEWORKS = inFolder("repo/docs", "frameworks/*", "moving-data");

@@ -31,6 +31,8 @@ export interface Leadership {
   invalidate(token: number): void;
   /** Milliseconds for which the calls for the lease have been pending or have failed. Absent without a database. */
   readonly storeWaitMs?: number;
+  /** The token before this process's latest terms in a row; null if the lock had no row. Absent without a database. */
+  readonly predecessorToken?: number | null | undefined;
 }
 
 export interface LeaseOptions {
@@ -87,6 +89,9 @@ export class Lease implements Leadership {
   /** Token whose holder passes the lock to this contender, until the attempt starts. */
   #passed: { readonly token: number; readonly resolve: (isTaken: boolean) => void } | null = null;
   #takeOverDelayMs = 0;
+  /** The token of the last take-over. */
+  #acquiredToken: number | undefined;
+  predecessorToken: number | null | undefined;
   /** The `minToken` of the last take-over. */
   #requestedToken = 0;
   /** Renewals without a response. */
@@ -328,6 +333,9 @@ export class Lease implements Leadership {
       }
     });
     if (result.kind === "acquired") {
+      const { expectedToken } = attempt;
+      if (expectedToken !== this.#acquiredToken) this.predecessorToken = expectedToken;
+      this.#acquiredToken = result.token;
       this.#gain(leaseState.acquired(result.token, sentAt, this.#timing));
       return true;
     }

@@ -16,7 +16,14 @@ import type { BackgroundKind } from "../commit/committer.ts";
 import type { StoredLogOptions } from "../options.ts";
 import type { Write } from "../write.ts";
 import { type DueKind, dueKey, type DueVersion, isSameVersion } from "./due-rows.ts";
-import { FLOOR_KEY } from "./floor.ts";
+import { FLOOR_KEY, floorOf } from "./floor.ts";
+import {
+  FOLDER_FLOORS_KEY,
+  parseFolderFloors,
+  type RecordingTerm,
+  withErasures,
+  withTerm,
+} from "./folder-floors.ts";
 
 /** Maximum rows that one transaction deletes. */
 const TRIM_LIMIT = 250;
@@ -58,6 +65,7 @@ export class ExpiryTerm {
   /** The term's background loops. */
   readonly loops: { readonly isBusy: boolean }[] = [];
   readonly #ended = new AbortController();
+  readonly #recorded: RecordingTerm;
   readonly #trimSize: AdaptiveBatchSize;
   /** Number of unawaited purges that were committed. */
   #purges = 0;
@@ -67,6 +75,12 @@ export class ExpiryTerm {
     readonly lease: HeldLease,
     private readonly counts: ExpiryCounts,
   ) {
+    const { lockName, leadership } = options;
+    this.#recorded = {
+      lockName,
+      token: lease.token,
+      predecessorToken: leadership.predecessorToken,
+    };
     this.store = options.store;
     this.clock = options.runtime.clock;
     this.#trimSize = new AdaptiveBatchSize(this.clock, TRIM_LIMIT);
@@ -195,7 +209,7 @@ export class ExpiryTerm {
   /** Erases deleted keys up to their tombstones. Later versions stay. */
   async eraseKeys(tombstones: readonly RowsUpTo[]): Promise<void> {
     if (tombstones.length === 0) return;
-    await this.#raiseFloor(Math.max(...tombstones.map(({ timestamp }) => timestamp)));
+    await this.raiseFloors(tombstones);
     const keys = tombstones.map(({ key, timestamp }) => ({ key, before: timestamp + 1 }));
     await this.deleteVersions(keys, 0);
     this.counts.erasedKeys += keys.length;
@@ -209,8 +223,16 @@ export class ExpiryTerm {
     await this.#trim(rows, 0);
   }
 
-  #raiseFloor(floor: number): Promise<void> {
-    return this.changeRow(FLOOR_KEY, (value) => (Number(value) >= floor ? value : String(floor)));
+  /** Announces the erasure of the tombstones: first in the folder floors, with this term, and then in the global floor. */
+  async raiseFloors(tombstones: readonly RowsUpTo[]): Promise<void> {
+    const floor = floorOf(await this.readRow(FLOOR_KEY)) || 0; // NaN after an edit by hand
+    await this.changeRow(FOLDER_FLOORS_KEY, (value) => {
+      const floors = withTerm(parseFolderFloors(value), this.#recorded, floor);
+      return JSON.stringify(withErasures(floors, tombstones));
+    });
+    const raised = Math.max(0, ...tombstones.map(({ timestamp }) => timestamp));
+    if (raised <= floor) return;
+    await this.changeRow(FLOOR_KEY, (value) => (Number(value) >= raised ? value : String(raised)));
   }
 
   /** Resolves to false if a condition does not hold. */

@@ -8,7 +8,8 @@ import {
   type VersionHead,
 } from "../../store/ports.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
-import { cursorExpiredError } from "./cursor.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { checkFolderFloor, judgeByFolderFloors } from "./floor-check.ts";
 import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "../expiry/due-rows.ts";
 import { FLOOR_KEY, floorOf } from "../expiry/floor.ts";
 import { TRIM_PROGRESS_KEY, trimLimitOf } from "../expiry/trim-progress.ts";
@@ -72,14 +73,17 @@ export async function readPurgeTombstones(
  * was trimmed. A watch gets the key's newer version as a change. Call it after the read that it checks.
  */
 export async function checkSnapshotKept(
-  store: LookUp,
+  options: Pick<StoredLogOptions, "store" | "locks" | "runtime">,
   { what, prefix, at }: { what: "list" | "watch"; prefix: string; at: number },
   call: CallOptions,
 ): Promise<void> {
   const keys = what === "list" ? [FLOOR_KEY, TRIM_PROGRESS_KEY] : [FLOOR_KEY];
   const ids = keys.map((key) => ({ key, id: NO_APPEND_ID }));
-  const [floor = null, progress = null] = await readVersions(store, ids, call);
-  if (at < floorOf(floor)) throw belowFloorError(what);
+  const [floor = null, progress = null] = await readVersions(options.store, ids, call);
+  if (at < floorOf(floor)) {
+    const judge = async () => (await judgeByFolderFloors(options, [{ prefix, at }], call))[0];
+    await checkFolderFloor(what, judge, options.runtime.clock, call);
+  }
   if (at >= trimLimitOf(progress?.value ?? null, prefix)) return;
   const problem =
     "list: the first page is over a minute old, and states of that moment are trimmed";
@@ -87,11 +91,6 @@ export async function checkSnapshotKept(
     "expired",
     `${problem}: start at the first page, or use a mirror or a watch`,
   );
-}
-
-/** The error for a position below the floor. */
-export function belowFloorError(what: "list" | "watch"): HedgerowError {
-  return cursorExpiredError(what, "keys that were deleted after the cursor have been erased");
 }
 
 /** The due rows of the keys' last purges, by key. */

@@ -30,7 +30,7 @@ const STATES_OFFSET = 2 ** 52;
 
 type SnapshotOptions = Pick<
   StoredLogOptions,
-  "store" | "runtime" | "retention" | "purgeDue" | "statePrefixes" | "promotions"
+  "store" | "locks" | "runtime" | "retention" | "purgeDue" | "statePrefixes" | "promotions"
 >;
 
 /** A part of a snapshot, and the position after it. */
@@ -96,7 +96,7 @@ async function readFirstPart(
   if (promotions.timeline !== timeline) return await readFirstPart(options, read, call);
   if (runtime.clock.now() - readAt > SURELY_KEPT_MS) {
     if (expiresByAge(options, read)) throw tooOldError(read);
-    if (read.what === "list") await checkSnapshotKept(store, { ...read, at: page.at }, call);
+    if (read.what === "list") await checkSnapshotKept(options, { ...read, at: page.at }, call);
   }
   const now = page.next === null ? 0 : await store.time(call);
   return partOf(page, Math.max(0, Math.floor(now - (runtime.clock.now() - readAt) * 1_000)));
@@ -116,7 +116,7 @@ async function readLaterPart(
   // An unchanged table has had no purge since the snapshot began.
   const page = await readExistingKeys(options, read, call, end !== at);
   checkNotLost(what, at, await options.promotions.readLostRanges(call));
-  await checkSnapshotKept(store, { ...read, at }, call);
+  await checkSnapshotKept(options, { ...read, at }, call);
   if (
     expiresByAge(options, read) &&
     (await store.time(call)) - startedAt > SURELY_KEPT_MS * 1_000

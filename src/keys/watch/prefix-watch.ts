@@ -3,7 +3,7 @@ import { type Operation, sleep } from "../../runtime/operation.ts";
 import { type ChangePage, INITIAL_TIMELINE, type StoredEntry } from "../../store/ports.ts";
 import { type Cursor, formatCursor, parseCursor, type SnapshotCursor } from "../read/cursor.ts";
 import { entryOf } from "../entry.ts";
-import { belowFloorError, sinceLastPurges, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
+import { sinceLastPurges, SURELY_KEPT_MS } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { checkNotLost } from "../promotions.ts";
 import type { WatchBatch } from "../../api/watches.ts";
@@ -111,9 +111,8 @@ export class PrefixWatch {
     if (timeline !== this.#timeline)
       checkNotLost("watch", after, await this.target.source.reader.readLostRanges(this.operation));
     const isLate = this.options.runtime.clock.now() - this.#completeAt > SURELY_KEPT_MS;
-    if (isLate && after < (await this.target.source.reader.readFloor(this.operation))) {
-      throw belowFloorError("watch");
-    }
+    const { prefix, reader } = this.target.source;
+    if (isLate) await reader.checkFloor({ prefix, at: after }, this.operation);
     // A shared read may have ended before this watcher's position.
     const isAtEnd = !page.more && page.position >= after;
     const rows = page.entries.filter(({ timestamp }) => timestamp > after);

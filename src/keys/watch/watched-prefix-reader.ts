@@ -1,8 +1,15 @@
+import type { Operation } from "../../runtime/operation.ts";
 import type { ChangePage, LogStore } from "../../store/ports.ts";
 import { floorOf, readFloorRow } from "../expiry/floor.ts";
 import type { StoredLogOptions } from "../options.ts";
 import type { LostRange } from "../promotions.ts";
 import { cursorExpiredError, type SnapshotCursor } from "../read/cursor.ts";
+import {
+  checkFolderFloor,
+  type FloorVerdict,
+  judgeByFolderFloors,
+  type PrefixPosition,
+} from "../read/floor-check.ts";
 import { PAGE_SIZE } from "../read/page.ts";
 import { isHiddenFrom } from "../read/prefix-rules.ts";
 import { readSnapshot, type SnapshotPart } from "../read/snapshot.ts";
@@ -28,6 +35,7 @@ export class WatchedPrefixReader {
   readonly #snapshots: ReadQueue;
   readonly #scans: BatchedRead<PrefixRead, ChangePage | null>;
   readonly #floor: BatchedRead<null, number>;
+  readonly #folderFloors: BatchedRead<PrefixPosition, FloorVerdict>;
   readonly #lostRanges: BatchedRead<null, LostRange[]>;
 
   constructor(private readonly options: StoredLogOptions) {
@@ -45,6 +53,9 @@ export class WatchedPrefixReader {
       const floor = floorOf(await readFloorRow(store, READ_LIMITS));
       return reads.map(() => floor);
     });
+    this.#folderFloors = new BatchedRead(clock, FLOOR_BATCHES, (positions) =>
+      judgeByFolderFloors(options, positions, READ_LIMITS),
+    );
   }
 
   /** The next part of a snapshot. */
@@ -74,9 +85,12 @@ export class WatchedPrefixReader {
     return shared ?? (await this.#changes.run(caller, () => this.#readAlone(prefix, after)));
   }
 
-  /** The greatest timestamp of a tombstone that may be erased, read after this call. */
-  readFloor(caller: ReadCaller): Promise<number> {
-    return this.#floor.readNow(null, caller);
+  /** Throws `expired` if a tombstone after the position may have been erased before this call. */
+  async checkFloor(position: PrefixPosition, caller: Operation): Promise<void> {
+    const isBelow = position.at < (await this.#floor.readNow(null, caller));
+    if (!isBelow) return;
+    const judge = () => this.#folderFloors.readNow(position, caller);
+    await checkFolderFloor("watch", judge, this.options.runtime.clock, { signal: caller.signal });
   }
 
   /** The positions that promotions have lost, read after this call. */

@@ -9,10 +9,13 @@ import { LogClock } from "../../../src/keys/commit/log-clock.ts";
 import { CHECKPOINT_KEY } from "../../../src/keys/expiry/erasure-checkpoint.ts";
 import { Expiry } from "../../../src/keys/expiry/expiry.ts";
 import { FLOOR_KEY } from "../../../src/keys/expiry/floor.ts";
+import { FOLDER_FLOORS_KEY } from "../../../src/keys/expiry/folder-floors.ts";
 import type { ExpiryOptions } from "../../../src/keys/expiry/expiry-term.ts";
 import { TRIM_PROGRESS_KEY } from "../../../src/keys/expiry/trim-progress.ts";
 import type { Mark } from "../../../src/keys/marks.ts";
+import { judgeByFolderFloors } from "../../../src/keys/read/floor-check.ts";
 import { StatePrefixes } from "../../../src/keys/state-prefixes/state-prefixes.ts";
+import { lockRowName } from "../../../src/lease/row-name.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { LogStore, Store } from "../../../src/store/ports.ts";
@@ -28,7 +31,7 @@ import { until } from "../../kit/wait.ts";
 const SPEED = 2_000;
 const NAME = "keys that were purged, expired, ephemeral or deleted leave no row";
 const STATES_NAME =
-  "under a state prefix only each key's newest version stays, and deleted keys leave no row";
+  "under a state prefix only each key's newest version stays, and deleted keys leave no row and spare other cursors";
 const runtime = systemRuntime();
 
 /** Reads the key of each row from the database itself. */
@@ -40,7 +43,10 @@ async function openLeader(store: Store, stack: AsyncDisposableStack) {
   const { signal: shutdown } = stack.adopt(new AbortController(), (stop) => stop.abort());
   const log = store.log as LogStore;
   const { clock } = runtime;
-  const [fence, holder] = [await takeFence(store, "leader"), await takeFence(store, "holder")];
+  const [fence, holder] = [
+    await takeFence(store, lockRowName("leader")),
+    await takeFence(store, "holder"),
+  ];
   const leadership = { heldLease: () => ({ token: fence.token, fence }), invalidate() {} };
   const shared = { leadership, self: "a:1", shutdown };
   const committer = new Committer({
@@ -87,7 +93,7 @@ async function openLeader(store: Store, stack: AsyncDisposableStack) {
   return { write, holder, startExpiry };
 }
 
-/** Runs the `Expiry` until the table has only the leader's two rows and the key that stays. */
+/** Runs the `Expiry` until the table has only the leader's own rows and the key that stays. */
 async function expectNoRows(store: Store, keysOfRows: KeysOfRows): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const { write, holder, startExpiry } = await openLeader(store, stack);
@@ -101,8 +107,10 @@ async function expectNoRows(store: Store, keysOfRows: KeysOfRows): Promise<void>
   expect(new Set(await keysOfRows()).size).toBe(11);
 
   await startExpiry({ keepVersions: 10, keepAgeMs: null }, []);
-  await until("three keys remain", async () => new Set(await keysOfRows()).size === 3);
-  expect(new Set(await keysOfRows())).toEqual(new Set([FLOOR_KEY, CHECKPOINT_KEY, "stays"]));
+  await until("four keys remain", async () => new Set(await keysOfRows()).size === 4);
+  expect(new Set(await keysOfRows())).toEqual(
+    new Set([FLOOR_KEY, FOLDER_FLOORS_KEY, CHECKPOINT_KEY, "stays"]),
+  );
 }
 
 async function expectTrimmedStates(store: Store, keysOfRows: KeysOfRows): Promise<void> {
@@ -123,8 +131,11 @@ async function expectTrimmedStates(store: Store, keysOfRows: KeysOfRows): Promis
     (await keysOfRows()).every((key) => !deleted.includes(key)),
   );
   expect(await Promise.all([...kept, "other"].map(ids))).toEqual(["b", "b", "c,b,a"]);
-  const own = [FLOOR_KEY, TRIM_PROGRESS_KEY];
+  const own = [FLOOR_KEY, FOLDER_FLOORS_KEY, TRIM_PROGRESS_KEY];
   expect(new Set(await keysOfRows())).toEqual(new Set([...own, ...kept, "other"]));
+  const cursors = ["games/", "__alarms/games/", "other"].map((prefix) => ({ prefix, at: 1 }));
+  const verdicts = await judgeByFolderFloors({ store: log, locks: store.lock }, cursors, {});
+  expect(verdicts).toEqual(["erased", "erased", "kept"]);
 }
 
 const CASES = [

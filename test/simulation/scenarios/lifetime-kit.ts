@@ -1,6 +1,7 @@
 import type { PutOptions, PutResult } from "../../../src/api/keys.ts";
 import { CHECKPOINT_KEY } from "../../../src/keys/expiry/erasure-checkpoint.ts";
 import { FLOOR_KEY, floorOf } from "../../../src/keys/expiry/floor.ts";
+import { FOLDER_FLOORS_KEY } from "../../../src/keys/expiry/folder-floors.ts";
 import { type Mark, markOf } from "../../../src/keys/marks.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
@@ -49,11 +50,11 @@ export class LifetimeStory extends Story {
     }
   }
 
-  /** All rows but the floor's and the checkpoint's, oldest first. */
+  /** All rows but the floors' and the checkpoint's, oldest first. */
   get rows(): StoredEntry[] {
     const rows = this.cluster.database
       .logRows()
-      .filter(({ key }) => key !== FLOOR_KEY && key !== CHECKPOINT_KEY);
+      .filter(({ key }) => ![FLOOR_KEY, FOLDER_FLOORS_KEY, CHECKPOINT_KEY].includes(key));
     return rows.sort((a, b) => a.timestamp - b.timestamp);
   }
 

@@ -198,6 +198,18 @@ describe("with a database", () => {
       /^\w+\/\d \S+ is lost/,
     ));
 
+  test("that drops the floors of folders: a cursor skips an erased tombstone", () =>
+    expectFound(
+      [3],
+      withCommits(({ rows }) => ({
+        rows: rows.map((row) => ({
+          ...row,
+          value: row.value.replace(/"levels":.*,"terms"/, '"levels":[],"terms"'),
+        })),
+      })),
+      /^a cursor of ".+" before the erased .* continues/,
+    ));
+
   test("that finds no due row by its id: a put is acknowledged under a lock that its key does not belong to", () =>
     expectFound(
       [3],

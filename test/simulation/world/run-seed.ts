@@ -16,6 +16,7 @@ import { type ClusterOptions, SimulatedCluster, type SimulatedNode } from "./clu
 import { injectFaults } from "./faults.ts";
 import { addGoContenders } from "./go-contender.ts";
 import { KeyWorkload } from "./key-workload.ts";
+import { checkOldCursors } from "./old-cursors.ts";
 import { makeLastCalls } from "./last-calls.ts";
 import { LockWorkload } from "./lock-workload.ts";
 import { MAX_DRIFT } from "./machine.ts";
@@ -237,7 +238,8 @@ function finishKeys(cluster: SimulatedCluster, keys: KeyWorkload): string[] {
   cluster.jump(cluster.databaseMachine, 3 * HOUR_MS);
   cluster.restart(nodes[0] as SimulatedNode);
   scheduler.runUntil(scheduler.now + ERASED_MS);
-  return [...violations, ...keys.table.violations, ...keys.lifetimes.checkErasure()];
+  violations.push(...keys.table.violations, ...keys.lifetimes.checkErasure());
+  return [...violations, ...checkOldCursors(cluster, nodes[0] as SimulatedNode, keys.table)];
 }
 
 /** The simulated time in which `ms` pass on the slowest clock. */

@@ -1,0 +1,110 @@
+import { parseFields } from "./due-rows.ts";
+
+/** Key of the `-` row whose value is the `FolderFloors`, as JSON. */
+export const FOLDER_FLOORS_KEY = "__hedgerow/folder-floors";
+
+/** Maximum depth of a folder. The cursors of deeper prefixes share the floor of their folder at this depth. */
+const MAX_DEPTH = 4;
+/** Maximum folders of one depth, so the row stays below 10 KB. */
+const MAX_FOLDERS = 64;
+
+/** A key's folder or a lock's name, and a timestamp. */
+type Pair<Name> = [name: Name, timestamp: number];
+
+/** The floors of the folders of one depth. */
+interface Level {
+  /** The floor of the folders that did not fit. It applies to all of this depth. */
+  readonly rest: number;
+  /** By the hashes of the folders, since a purge must leave no name behind. */
+  readonly folders: Pair<number>[];
+}
+
+/** The floor by folder, so an erasure expires only the cursors near its key: DESIGN.md. All timestamps only rise. */
+export interface FolderFloors {
+  /** The floor of all folders. It covers the erasures of leaders that have not recorded theirs. */
+  readonly base: number;
+  /** The greatest floor. A global floor above it shows such a leader. */
+  readonly top: number;
+  /** By depth. */
+  readonly levels: Level[];
+  /** By the names of the clusters' locks: the token up to which the erasures of all terms are covered. */
+  readonly terms: Pair<string>[];
+}
+
+/** A term of a leader that records its erasures. */
+export interface RecordingTerm {
+  readonly lockName: string;
+  readonly token: number;
+  /** See Leadership.predecessorToken. */
+  readonly predecessorToken: number | null | undefined;
+}
+
+const NO_FLOORS: FolderFloors = { base: 0, top: 0, levels: [], terms: [] };
+
+/** A value that this release does not understand covers no term, so readers use the global floor. */
+export function parseFolderFloors(value: string | null): FolderFloors {
+  const { base, top, levels, terms } = parseFields(value ?? "{}");
+  const isValid =
+    [base, top].every(Number.isSafeInteger) &&
+    Array.isArray(levels) &&
+    levels.every((level) => Number.isSafeInteger(level?.rest) && arePairs(level.folders)) &&
+    arePairs(terms);
+  return isValid ? ({ base, top, levels, terms } as FolderFloors) : NO_FLOORS;
+}
+
+function arePairs(value: unknown): boolean {
+  const isPair = (pair: unknown): boolean => Array.isArray(pair) && Number.isSafeInteger(pair[1]);
+  return Array.isArray(value) && value.every(isPair);
+}
+
+/** Covers a term, and by `base` all that unrecorded terms before it may have erased. `floor` is the global floor, read in this term. */
+export function withTerm(floors: FolderFloors, term: RecordingTerm, floor: number): FolderFloors {
+  const { lockName, token, predecessorToken } = term;
+  const terms = new Map(floors.terms);
+  const covered = terms.get(lockName);
+  const hasNoGap =
+    covered === undefined
+      ? predecessorToken === null
+      : covered >= token || covered >= (predecessorToken ?? Infinity);
+  terms.set(lockName, Math.max(token, covered ?? 0));
+  const base = hasNoGap && floor <= floors.top ? floors.base : Math.max(floors.base, floor);
+  return { ...floors, base, top: Math.max(floors.top, floor), terms: [...terms] };
+}
+
+/** Raises the floors of the tombstones' folders. */
+export function withErasures(
+  floors: FolderFloors,
+  tombstones: readonly { readonly key: string; readonly timestamp: number }[],
+): FolderFloors {
+  const byDepth = floors.levels.map(({ folders }) => new Map(folders));
+  for (const { key, timestamp } of tombstones) {
+    for (const [depth, folder] of foldersOf(key).entries()) {
+      const folders = (byDepth[depth] ??= new Map());
+      folders.set(folder, Math.max(timestamp, folders.get(folder) ?? 0));
+    }
+  }
+  const levels = byDepth.map((folders, depth): Level => {
+    const newestFirst = [...folders].sort((a, b) => b[1] - a[1]);
+    const rest = Math.max(floors.levels[depth]?.rest ?? 0, newestFirst[MAX_FOLDERS]?.[1] ?? 0);
+    return { rest, folders: newestFirst.filter(([, timestamp]) => timestamp > rest) };
+  });
+  const top = Math.max(floors.top, ...tombstones.map(({ timestamp }) => timestamp));
+  return { ...floors, top, levels };
+}
+
+/** No covered term has erased a later tombstone under this prefix. */
+export function floorOfPrefix({ base, top, levels }: FolderFloors, prefix: string): number {
+  const floors = foldersOf(prefix).map((folder, depth) => {
+    const { rest = 0, folders = [] } = levels[depth] ?? {};
+    return Math.max(rest, folders.find(([hash]) => hash === folder)?.[1] ?? 0);
+  });
+  return Math.max(base, Math.min(top, ...floors));
+}
+
+/** The hashes of a text's folders, by depth. Those of `app/cart:7` are `a`, `app/` and `app/cart:`. */
+function foldersOf(text: string): number[] {
+  const ends = text === "" ? [] : [1];
+  for (let i = 0; i < text.length && ends.length <= MAX_DEPTH; i++)
+    if (text[i] === "/" || text[i] === ":") ends.push(i + 1);
+  return ends.map((end) => Bun.hash.crc32(text.slice(0, end)));
+}

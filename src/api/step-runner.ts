@@ -39,6 +39,12 @@ export interface StepRunner {
   versionOf?(prefix: string): number | null;
   /** Milliseconds that an alarm's attempt may take; null if no handler takes this key's alarm now. */
   alarmTimeoutMs(prefix: string, key: string): number | null;
+  /** Maximum concurrent handlers of keys in the service, for messages and alarms together. Default 256. */
+  readonly maxConcurrentSteps?: number | undefined;
+  /** Maximum running alarm handlers of the prefix; undefined: the default. */
+  maxConcurrentAlarms?(prefix: string): number | undefined;
+  /** Whether the process that runs this key's alarm has begun to stop in order. */
+  isStopping?(key: string): boolean;
   /** Throws `Rejected` and the handler's errors, or a `RelayError`. Settles only when the handler has ended. */
   run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome>;
 }

@@ -58,6 +58,11 @@ export function isStable({ attachedAt, renewedAt }: Lifetime): boolean {
   return renewedAt - attachedAt >= STABLE_MS;
 }
 
+/** Whether the process has given up its keys, and too late for a program that closes as it dies. */
+export function stopsInOrder({ roles, attachedAt, renewedAt }: Attachment): boolean {
+  return !roles.owns && renewedAt - attachedAt >= EARLY_DETACH_MS;
+}
+
 /** Whether the process offers to lead or to own keys, and is not stable yet. */
 function isYoungWorker(attachment: Attachment): boolean {
   return (attachment.roles.leads || attachment.roles.owns) && !isStable(attachment);

@@ -10,11 +10,13 @@ import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
 import { newerStateError } from "../portable/state-version.ts";
 import { onAbort } from "../runtime/abort.ts";
+import { sleep } from "../runtime/operation.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { versionOfState } from "../states/state-versions.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
+import { stopsInOrder } from "./crash-history.ts";
 import type { Grants, ListedGrant } from "./grants.ts";
 import { HandlerFailures } from "./handler-failures.ts";
 import type { DeliveryOutcome, DeliveryReply, OutgoingMessage } from "./outbox.ts";
@@ -29,6 +31,8 @@ const MIB = 1024 * 1024;
  * handler that hangs would let further messages fill the node's memory.
  */
 const MAX_ABANDONED_BYTES = 64 * MIB;
+/** Milliseconds for which an alarm's failure waits for the renewal of a closing process, which it may have overtaken. */
+const CLOSING_MS = 100;
 const EMPTY = new Uint8Array();
 /** The kind of the messages of each call, in metrics. */
 const KINDS = { send: "send", sendToOwner: "key", broadcast: "broadcast" } as const;
@@ -77,6 +81,8 @@ export class MessageRelay {
   #followsGrants = false;
   /** The broadcasts that each process has not finished. */
   readonly #openBroadcasts = new WeakMap<Attachment, { count: number; bytes: number }>();
+  /** The process that has each key's alarm. */
+  readonly #alarmProcesses = new Map<string, Attachment>();
 
   constructor(private readonly options: MessageRelayOptions) {
     const { node, grants } = options;
@@ -129,6 +135,12 @@ export class MessageRelay {
     const message = this.#keyMessageOf(data, context);
     Object.assign(message.fields, { step });
     return this.#relay(this.#toStateHandler, message);
+  }
+
+  /** Whether the process that has this key's alarm has begun to stop in order. */
+  isAlarmStopping(key: string): boolean {
+    const attachment = this.#alarmProcesses.get(key);
+    return attachment !== undefined && stopsInOrder(attachment);
   }
 
   /** Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. */
@@ -203,7 +215,10 @@ export class MessageRelay {
         }
         this.#checkAbandoned(to, message, grant.attachment);
         checkStateVersion(message, grant.attachment);
-        const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
+        const deliver = () =>
+          message.fields.step?.isAlarm === true
+            ? this.#deliverAlarm(message, grant)
+            : grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
         // A process cancels its steps when it gives up its keys. They have changed nothing, so they may run again.
@@ -218,6 +233,25 @@ export class MessageRelay {
     } finally {
       leave();
     }
+  }
+
+  /** An attempt that a planned stop has ended counts as refused. Throws `overloaded` if the process lacks a thread. */
+  async #deliverAlarm(
+    message: OutgoingMessage,
+    { attachment, token }: ListedGrant,
+  ): Promise<DeliveryOutcome> {
+    const { key = "" } = message.fields;
+    this.#alarmProcesses.set(key, attachment);
+    const outcome = await attachment.outbox.deliver(message, token);
+    if (outcome.case === "failure" && attachment.roles.owns && !message.signal.aborted)
+      await sleep(this.options.runtime.clock, CLOSING_MS);
+    this.#alarmProcesses.delete(key);
+    if (outcome.case === "refused" && attachment.roles.owns) {
+      const problem = `the process ${JSON.stringify(attachment.process)} has not called the alarm's handler`;
+      throw new HedgerowError("overloaded", `${problem}: end the handlers that block it`);
+    }
+    const isStopped = outcome.case === "lost" && stopsInOrder(attachment);
+    return isStopped ? { case: "refused", value: true } : outcome;
   }
 
   /** The grant of a process that has an open stream; null if there is none. Throws `no_handler`. */

@@ -3,7 +3,7 @@ import { HedgerowError, usageError } from "../errors.ts";
 import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { describeStatePrefixes } from "../keys/state-prefixes/prefix-checks.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
-import { MAX_ALARM_TIMEOUT_MS } from "../portable/run-step.ts";
+import { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "../portable/run-step.ts";
 
 /** A process's handlers of states, as it has named them in `Attach`. */
 export class ProcessStateHandlers {
@@ -13,10 +13,11 @@ export class ProcessStateHandlers {
   /** By prefix; null: the handler takes no alarms. */
   readonly #alarmTimeoutsMs = new Map<string, number | null>();
   readonly #versions = new Map<string, number>();
+  readonly #alarmLimits = new Map<string, number>();
 
   /** Throws `invalid_argument`, and `not_found` for a prefix that `statePrefixes` lacks. */
   constructor(handlers: readonly StateHandler[], statePrefixes: readonly string[]) {
-    for (const { prefix, handlesAlarm, alarmTimeoutMs, version } of handlers) {
+    for (const { prefix, handlesAlarm, alarmTimeoutMs, version, maxConcurrentAlarms } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
       const name = JSON.stringify(prefix);
       if (this.has(prefix))
@@ -29,6 +30,8 @@ export class ProcessStateHandlers {
       const timeoutMs = Math.min(alarmTimeoutMs || DEFAULT_ALARM_TIMEOUT_MS, MAX_ALARM_TIMEOUT_MS);
       this.#alarmTimeoutsMs.set(prefix, handlesAlarm ? timeoutMs : null);
       this.#versions.set(prefix, version || 1);
+      if (maxConcurrentAlarms > 0)
+        this.#alarmLimits.set(prefix, Math.min(maxConcurrentAlarms, MAX_CONCURRENT_ALARMS));
     }
     this.prefixes = [...this.#alarmTimeoutsMs.keys()].sort();
   }
@@ -40,6 +43,11 @@ export class ProcessStateHandlers {
   /** null if the prefix has no handler. */
   versionOf(prefix: string): number | null {
     return this.#versions.get(prefix) ?? null;
+  }
+
+  /** undefined: the default. */
+  maxConcurrentAlarms(prefix: string): number | undefined {
+    return this.#alarmLimits.get(prefix);
   }
 
   /** null if no handler takes the prefix's alarms. */

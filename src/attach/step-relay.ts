@@ -11,7 +11,7 @@ const NO_MESSAGE = new Uint8Array();
 /** The node's `StepRunner` with `--attach`: a step is a delivery to the process that owns the node's keys. */
 export class StepRelay implements StepRunner {
   constructor(
-    private readonly relay: Pick<MessageRelay, "deliverStep">,
+    private readonly relay: Pick<MessageRelay, "deliverStep" | "isAlarmStopping">,
     private readonly grants: Pick<Grants, "activeOwner">,
   ) {}
 
@@ -31,6 +31,14 @@ export class StepRelay implements StepRunner {
   alarmTimeoutMs(prefix: string): number | null {
     const owner = this.grants.activeOwner;
     return owner?.outbox.hasStream === true ? owner.stateHandlers.alarmTimeoutMs(prefix) : null;
+  }
+
+  maxConcurrentAlarms(prefix: string): number | undefined {
+    return this.grants.activeOwner?.stateHandlers.maxConcurrentAlarms(prefix);
+  }
+
+  isStopping(key: string): boolean {
+    return this.relay.isAlarmStopping(key);
   }
 
   async run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome> {

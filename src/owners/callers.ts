@@ -10,6 +10,8 @@ export const CALLERS_HEADER = "hedgerow-callers";
 const MAX_CALLERS = 16;
 /** Maximum characters of a caller's key, which only errors show. */
 const MAX_KEY_CHARACTERS = 32;
+/** The beginning of the id of an alarm's attempt, which marks it among the callers on any node. */
+export const ALARM_ID = "alarm-";
 
 /** A key's handler that has sent a message. */
 export interface Caller {
@@ -107,6 +109,11 @@ export function checkCallers({ callers }: CalledMessage): void {
 export function cycleOf({ callers }: CalledMessage, id: string): readonly Caller[] {
   const first = callers.findIndex((caller) => caller.id === id);
   return first === -1 ? [] : callers.slice(first);
+}
+
+/** Number of alarm handlers that led to the message. */
+export function alarmDepthOf({ callers }: CalledMessage): number {
+  return callers.reduce((depth, { id }) => depth + (id.startsWith(ALARM_ID) ? 1 : 0), 0);
 }
 
 function callersWith({ message, sender }: RunningHandler, awaits: boolean): Caller[] {

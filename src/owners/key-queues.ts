@@ -4,20 +4,26 @@ import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { type CalledMessage, type Caller, cycleOf } from "./callers.ts";
+import { alarmDepthOf, type CalledMessage, type Caller, cycleOf } from "./callers.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 
 /** Maximum waiting messages of a node, for all keys together. */
 const MAX_WAITING = 10_000;
+/** Maximum messages of a node behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
+const MAX_BEHIND_ALARMS = 256;
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
 const MAX_WAIT_SHARE = 0.9;
 
-/** The work of a turn. Only the steps of a key with a state wait for the database. */
-export type TurnStage = "handler" | "read" | "commit";
+/** The work of a turn. Only the steps of a key with a state wait for the database, and only alarms for a slot. */
+export type TurnStage = "handler" | "read" | "commit" | "slot";
 
 /** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
 export interface KeyTurn extends HandlerGuard {
   readonly enterStage: (stage: TurnStage) => void;
+  /** Number of messages that wait for this turn's end. */
+  readonly waitingMessages: () => number;
+  /** The most alarm handlers that led to one of these messages. */
+  readonly waitingAlarmDepth: () => number;
   /** The error in place of the message's timeout, if the database has caused that; else null. */
   storeError(timeoutMs: number): HedgerowError | null;
 }
@@ -47,6 +53,8 @@ interface KeyQueue {
 export class KeyQueues {
   readonly #queues = new Map<string, KeyQueue>();
   readonly #deadlines: Deadlines;
+  /** The queues in the stage "slot". */
+  readonly #awaitingSlot = new Set<KeyQueue>();
   #waiting = 0;
 
   constructor(private readonly clock: Clock) {
@@ -67,7 +75,7 @@ export class KeyQueues {
   ): Promise<KeyTurn> {
     operation.check();
     moved.throwIfAborted();
-    const waiters = this.#admit(message);
+    const waiters = this.#admit(message, operation.remainingMs());
     const { promise, resolve, reject } = Promise.withResolvers<KeyTurn>();
     // A waiter leaves the queue at once, so it never gets a turn that it would not release.
     const fail = (error: unknown) => {
@@ -102,17 +110,34 @@ export class KeyQueues {
   }
 
   /** Returns the waiters of the message's key. Throws if the message must not wait. */
-  #admit(message: CalledMessage): Set<Waiter> {
+  #admit(message: CalledMessage, timeoutMs: number): Set<Waiter> {
     const queue = this.#queues.get(message.key) as KeyQueue;
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0 && cycle.every(({ awaits }) => awaits)) throw cycleError(cycle);
     if (queue.isStuck) throw this.#stuckError(queue);
+    if (queue.stage === "slot" && this.#behindAlarms() >= MAX_BEHIND_ALARMS)
+      throw slotError(message.key, timeoutMs);
     if (this.#waiting >= MAX_WAITING) {
       const problem = `${MAX_WAITING} messages wait for their keys on this node already`;
       throw new HedgerowError("overloaded", `${problem}: try again later`);
     }
     queue.waiters ??= new Set();
     return queue.waiters;
+  }
+
+  #behindAlarms(): number {
+    return this.#awaitingSlot.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0);
+  }
+
+  #enterStage(queue: KeyQueue, stage: TurnStage): void {
+    if (queue.stage === "slot") this.#awaitingSlot.delete(queue);
+    queue.stage = stage;
+    queue.stageSince = this.clock.now();
+    if (stage !== "slot") return;
+    this.#awaitingSlot.add(queue);
+    if (queue.waiters === null || this.#behindAlarms() <= MAX_BEHIND_ALARMS) return;
+    for (const { fail, deadline } of queue.waiters)
+      fail(slotError(queue.message.key, (deadline - queue.stageSince) / MAX_WAIT_SHARE));
   }
 
   #beginTurn(message: CalledMessage, waiters: Set<Waiter> | null): KeyTurn {
@@ -128,10 +153,13 @@ export class KeyQueues {
     this.#queues.set(message.key, queue);
     return {
       release: () => this.#passTurn(queue),
-      enterStage: (stage) => {
-        queue.stage = stage;
-        queue.stageSince = this.clock.now();
-      },
+      enterStage: (stage) => this.#enterStage(queue, stage),
+      waitingMessages: () => queue.waiters?.size ?? 0,
+      waitingAlarmDepth: () =>
+        [...(queue.waiters ?? [])].reduce(
+          (max, each) => Math.max(max, alarmDepthOf(each.message)),
+          0,
+        ),
       storeError: (timeoutMs) => {
         const problem = this.#storeProblem(queue, timeoutMs);
         if (problem === null) return null;
@@ -148,6 +176,7 @@ export class KeyQueues {
 
   #passTurn(queue: KeyQueue): void {
     const { message, waiters } = queue;
+    if (queue.stage === "slot") this.#awaitingSlot.delete(queue);
     if (this.#queues.get(message.key) !== queue) return;
     const next = waiters?.values().next().value;
     if (next === undefined) {
@@ -161,7 +190,7 @@ export class KeyQueues {
   /** Describes the turn's wait for the database, if that has taken half of `timeoutMs`; else null. */
   #storeProblem({ message, stage, stageSince }: KeyQueue, timeoutMs: number): string | null {
     const ms = Math.round(this.clock.now() - stageSince);
-    if (stage === "handler" || ms < timeoutMs / 2) return null;
+    if (stage === "handler" || stage === "slot" || ms < timeoutMs / 2) return null;
     return `a ${stage} of key ${JSON.stringify(message.key)} has waited for the database for ${ms} ms`;
   }
 
@@ -185,6 +214,7 @@ export class KeyQueues {
     const queue = this.#queues.get(message.key) as KeyQueue;
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0) return cycleError(cycle);
+    if (queue.stage === "slot") return slotError(message.key, (1 - MAX_WAIT_SHARE) * timeoutMs);
     const blocked = this.#blockedError(queue, timeoutMs);
     if (blocked !== null) return blocked;
     const problem = `not started in time, ${this.#describe(queue)}`;
@@ -201,6 +231,14 @@ function prepend(waiters: Set<Waiter>, first: Waiter): void {
   const all = [first, ...waiters];
   waiters.clear();
   for (const waiter of all) waiters.add(waiter);
+}
+
+/** `restMs`: the rest of the message's timeout. The delay keeps its sender from another attempt. */
+function slotError(key: string, restMs: number): HedgerowError {
+  const problem = `not started, the due alarm of ${JSON.stringify(key)} must run first, and other alarms take all slots`;
+  const fix = "make the alarm handlers faster, or raise their limit";
+  const retryDelayMs = Math.ceil(restMs);
+  return new HedgerowError("unavailable", `sendToOwner: ${problem}: ${fix}`, { retryDelayMs });
 }
 
 function cycleError(cycle: readonly Caller[]): HedgerowError {

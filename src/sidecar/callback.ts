@@ -128,16 +128,21 @@ export class Callback {
     const callers = context.key === undefined ? undefined : currentCallersHeader();
     // Has no deadline: the limiter's own error would reach the sender as `handler_failed` instead of `timeout`.
     using operation = new Operation(clock, "service", { signal: context.signal }, Infinity);
+    const problem = () =>
+      `${this.options.concurrency} requests are open already: raise --callback-concurrency`;
     let hasStarted = false;
     try {
       return await this.#calls.run(operation, data.length, () => {
+        // Its handler would be charged for the time in the queue.
+        if (kind === "alarm" && deadline - clock.now() < context.timeoutMs / 2)
+          throw new HedgerowError("overloaded", problem());
         hasStarted = true;
         return this.#deliver({ kind, data, context, deadline, callers, stepTimeMs });
       });
     } catch (error) {
-      const problem = `${this.options.concurrency} requests are open already`;
-      if (!hasStarted) this.#warn(`${problem}: raise --callback-concurrency`);
-      throw error;
+      if (hasStarted) throw error;
+      this.#warn(problem());
+      throw kind === "alarm" ? new HedgerowError("overloaded", problem()) : error;
     }
   }
 

@@ -84,6 +84,7 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
       run: keyCallback.runStep,
       versionOf: (prefix) => stateVersions?.get(prefix) ?? 1,
       alarmTimeoutMs: () => alarmTimeoutMs,
+      maxConcurrentSteps: concurrency.key,
     },
     handlers: {
       ...(onSend !== null && { onSend: callbackOf("send", onSend).handle }),

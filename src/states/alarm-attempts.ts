@@ -1,19 +1,16 @@
-import type { StepRunner } from "../api/step-runner.ts";
-import { HedgerowError } from "../errors.ts";
-import { handlerFailedError } from "../messaging/handler-runner.ts";
+import { errorFields, HedgerowError } from "../errors.ts";
 import { MAX_ERROR_CHARACTERS } from "../messaging/service-bounds.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import type { OwnTurn } from "../owners/key-messages.ts";
 import {
-  AbandonedHandlers,
-  type AbandonedHandlersOptions,
-} from "../portable/abandoned-handlers.ts";
-import { anySignal, onAbort } from "../runtime/abort.ts";
-import { Operation } from "../runtime/operation.ts";
-import { DecidingAttempts } from "./deciding-attempts.ts";
-import { keyChangeOf, stateForStep } from "./key-change.ts";
-import type { StateVersions } from "./state-versions.ts";
-import { directWriteError, isRelayed, keyMovedError, noResultError } from "./step-errors.ts";
+  AlarmCalls,
+  type AlarmCallsOptions,
+  type Attempt,
+  type AttemptEnd,
+} from "./alarm-calls.ts";
+import type { AlarmSlots } from "./alarm-slots.ts";
+import type { DecidingAttempts } from "./deciding-attempts.ts";
+import { directWriteError, keyMovedError, noResultError } from "./step-errors.ts";
 import type { StepMetrics } from "./step-metrics.ts";
 import { FIRST_PAUSE_MS, type StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
@@ -34,6 +31,8 @@ export type RingResult =
   | { readonly kind: "not_due"; readonly dueInMs: number }
   /** The attempt must run alone, and another one does. The alarm stays due, and no attempt has counted. */
   | { readonly kind: "deferred" }
+  /** No slot or thread has become free. The alarm stays due, and no attempt has counted. */
+  | { readonly kind: "busy" }
   /** No handler has got the alarm. It stays due, and no attempt has counted. */
   | { readonly kind: "no_handler"; readonly error: string };
 
@@ -46,53 +45,37 @@ export interface AlarmCue {
   readonly force: boolean;
 }
 
-export interface AlarmAttemptsOptions extends AbandonedHandlersOptions {
-  /** This node's address. */
-  readonly self: string;
+export interface AlarmAttemptsOptions extends AlarmCallsOptions {
   readonly keys: StoredKeys;
-  readonly runner: StepRunner;
-  readonly versions: StateVersions;
+  readonly slots: AlarmSlots;
+  readonly deciding: DecidingAttempts;
   readonly metrics: StepMetrics;
 }
 
-/** How the handler of an attempt has ended. */
-type HandlerEnd =
-  | { readonly kind: "returned"; readonly change: KeyChange }
-  /** `failed`: with an error, or at its timeout. `unended`: without a result. */
-  | { readonly kind: "failed" | "unended"; readonly error: string }
-  /** No handler has got the attempt, or a planned move has ended it. */
-  | { readonly kind: "uncounted"; readonly error: HedgerowError };
-
-/** An attempt that is stored, and may run. */
-interface Attempt {
-  readonly turn: OwnTurn;
-  readonly prefix: string;
-  /** From 1. */
-  readonly number: number;
-  readonly timeoutMs: number;
-  /** The alarm before the attempt. */
-  readonly before: StoredAlarm;
-  /** The key with the stored attempt. */
-  readonly stored: StoredKey;
-  /** Disposed at the attempt's end. It has a deciding attempt's right to run. */
+interface BegunAttempt extends Attempt {
+  /** The key with the stored attempt, once a running call of `#storeShared` has ended. */
+  current: Promise<StoredKey> | StoredKey;
+  hasEnded?: true;
+  /** Disposed at the attempt's end. It has the right to run beside other attempts, or alone. */
   readonly held: Disposable;
 }
 
+/** The result of an attempt, and the key as the attempt has left it; null if another writer has replaced the alarm. */
+type Recorded = readonly [RingResult, StoredKey | null];
+
 /** Runs the attempts of alarms. Each is stored before it runs, so it counts even if it ends this process. */
 export class AlarmAttempts {
-  readonly #abandoned: AbandonedHandlers;
-  readonly #deciding: DecidingAttempts;
+  readonly #calls: AlarmCalls;
   readonly #warner: RateLimitedWarner;
 
   constructor(private readonly options: AlarmAttemptsOptions) {
-    this.#abandoned = new AbandonedHandlers(options);
-    this.#deciding = new DecidingAttempts(options.runtime.clock, options.shutdown);
+    this.#calls = new AlarmCalls(options);
     this.#warner = new RateLimitedWarner(options.runtime.clock, options.logger);
   }
 
   /**
    * Decides by the stored alarm, and runs at most one attempt. Calls `onTakenBack` if it has stored an attempt that does
-   * not count. Throws `moved`, and as `StoredKeys.commit`.
+   * not count, which may be as late as the end of the turn. Throws `moved`, and as `StoredKeys.commit`.
    */
   async ring(turn: OwnTurn, cue: AlarmCue, onTakenBack: () => void): Promise<RingResult> {
     const { keys } = this.options;
@@ -107,17 +90,24 @@ export class AlarmAttempts {
     using _ = begun.held;
     const delayMs = this.#wallMs() - (begun.before.at ?? 0);
     turn.enterStage("handler");
-    const end = await this.#callHandler(begun);
+    const { end, wasRefused } = await this.#calls.call(begun);
     turn.enterStage("commit");
-    if (end.kind === "unended") this.#deciding.onCrash();
-    if (end.kind === "uncounted") {
-      onTakenBack();
-      return await this.#takeBack(begun, end.error);
+    if (end.kind === "uncounted") onTakenBack();
+    else if (begun.number === 1 && !cue.force)
+      this.options.metrics.alarmDelays.observe(delayMs / 1e3);
+    begun.hasEnded = true;
+    const attempt = { ...begun, stored: await begun.current };
+    const recorded = this.#record(attempt, end);
+    if (wasRefused !== undefined) {
+      const counts = end.kind !== "uncounted";
+      const takeBack = async (isRefused: boolean) => {
+        if (!isRefused || !counts) return;
+        onTakenBack();
+        await this.#takeBackLate(attempt, recorded);
+      };
+      turn.holdUntil(wasRefused.then(takeBack));
     }
-    if (begun.number === 1 && !cue.force) this.options.metrics.alarmDelays.observe(delayMs / 1e3);
-    return await (end.kind === "returned"
-      ? this.#commit(begun, end.change)
-      : this.#fail(begun, end));
+    return (await recorded)[0];
   }
 
   /** Stores the next attempt, or returns why none runs. Returns null if another writer has replaced `stored`. */
@@ -125,8 +115,8 @@ export class AlarmAttempts {
     turn: OwnTurn,
     { prefix, force }: AlarmCue,
     stored: StoredKey,
-  ): Promise<Attempt | RingResult | null> {
-    const { keys, runner, versions, self } = this.options;
+  ): Promise<BegunAttempt | RingResult | null> {
+    const { keys, runner, versions, slots, deciding, self } = this.options;
     const { owned } = turn;
     const before = stored.alarm.value;
     if (before?.at === undefined) return { kind: "no_alarm" };
@@ -146,73 +136,71 @@ export class AlarmAttempts {
     }
     const refusal = versions.refusalOf(prefix, owned.key, stored.state.value);
     if (refusal !== null) return { kind: "no_handler", error: refusal.message };
+    using unused = new DisposableStack();
+    const slot = unused.use(slots.tryTake(prefix) ?? (await this.#awaitSlot(turn, prefix)));
+    if (slot === null) return { kind: "busy" };
     using held = new DisposableStack();
     const isDeciding = unended === MAX_UNENDED - 1 && !force;
     turn.enterStage("handler"); // it may wait for the attempts of other keys
-    if (isDeciding && held.use(await this.#deciding.tryAcquire()) === null)
-      return { kind: "deferred" };
+    if (isDeciding) {
+      if (held.use(await deciding.tryAcquire()) === null) return { kind: "deferred" };
+    } else if (turn.waitingAlarmDepth() === 0) {
+      held.use(await deciding.alarms.enter()); // else the deciding attempt may be waiting for this one
+    }
+    const isShared = isDeciding && !deciding.isolate();
+    if (owned.heldForMs === 0) throw keyMovedError(owned.key);
     const number = attempts + 1;
     const alarm = {
       ...before,
       at: this.#retryAt(before, number),
       attempts: number,
-      unended: unended + 1,
+      unended: isShared ? unended : unended + 1,
     };
     turn.enterStage("commit");
     const begun = await keys.commit(owned, stored, { alarm });
-    return begun && { turn, prefix, number, timeoutMs, before, stored: begun, held: held.move() };
+    if (begun === null) return null;
+    unused.move();
+    const attempt = { turn, prefix, number, timeoutMs, before, stored: begun, slot };
+    const running: BegunAttempt = { ...attempt, current: begun, held: held.move() };
+    if (isDeciding && !isShared) {
+      deciding.shareAfterWindows(async () => {
+        // Without a process no other step starts. The attempt may have crashed it already.
+        if (!running.hasEnded && owned.heldForMs > 0 && !runner.awaitsProcess)
+          await (running.current = this.#storeShared(attempt));
+      });
+    }
+    return running;
   }
 
-  /** Returns at the timeout and at a planned move, even if the handler goes on. The handler keeps the key's turn. */
-  async #callHandler({
-    turn,
-    prefix,
-    number,
-    timeoutMs,
-    before,
-    stored,
-  }: Attempt): Promise<HandlerEnd> {
-    const { runtime, shutdown, runner, versions, self } = this.options;
-    const { owned } = turn;
-    const { key } = owned;
-    if (owned.heldForMs === 0) return { kind: "uncounted", error: keyMovedError(key) };
-    using operation = new Operation(runtime.clock, "onAlarm", {}, timeoutMs, shutdown);
-    const { signal, leave } = anySignal(operation.signal, owned.signal);
-    // After any other loss only the handler's end shows whether its process has survived.
-    const unfollow = onAbort(owned.signal, () => {
-      if (turn.isHandedOver()) operation.cancel(keyMovedError(key));
-    });
-    const work = turn.run({ signal, timeoutMs, attempt: number, from: self }, async (context) => {
-      // A handler finds its deadline reached, also if the clock was set back or a test forces the alarm.
-      const timeMs = Math.floor(Math.max(this.#wallMs(), before.at ?? 0));
-      const request = {
-        prefix,
-        state: stateForStep(key, stored),
-        data: null,
-        alarmAt: null,
-        timeMs,
-      };
-      return await runner.run(request, context);
-    });
+  /** Stores that a crash no longer decides against this attempt, since other steps will run beside it. Never rejects. */
+  async #storeShared({ turn: { owned }, stored }: Attempt): Promise<StoredKey> {
+    const alarm = { ...stored.alarm.value, unended: MAX_UNENDED - 1 };
     try {
-      const outcome = await operation.race(work);
-      operation.check();
-      signal.throwIfAborted();
-      const fired = { ...stored, alarm: { ...stored.alarm, value: null } };
-      const change = keyChangeOf(key, fired, outcome, this.#wallMs());
-      versions.checkNewState(prefix, key, outcome.state);
-      return { kind: "returned", change: { ...change, alarm: change?.alarm ?? null } };
-    } catch (thrown) {
-      if (operation.signal.aborted)
-        turn.holdUntil(this.#abandoned.track(work, { handler: "onAlarm", key }, turn.markStuck));
-      return handlerEndOf(thrown, turn, operation);
-    } finally {
-      unfollow();
-      leave();
+      return (await this.options.keys.commit(owned, stored, { alarm }, "alarm")) ?? stored;
+    } catch (error) {
+      this.#warnOfUnstored(owned.key, error);
+      return stored;
     }
   }
 
-  async #commit(attempt: Attempt, change: KeyChange): Promise<RingResult> {
+  #awaitSlot(turn: OwnTurn, prefix: string): Promise<Disposable | null> {
+    turn.enterStage("slot");
+    return this.options.slots.wait(prefix, turn);
+  }
+
+  async #record(attempt: Attempt, end: AttemptEnd): Promise<Recorded> {
+    if (end.kind === "returned") return await this.#commit(attempt, end.change);
+    if (end.kind === "uncounted") return await this.#takeBack(attempt, end.error);
+    if (end.kind === "failed") return await this.#fail(attempt, end.error, 0);
+    const { unended = 0 } = attempt.stored.alarm.value ?? {};
+    // Another handler may have blocked the process, so the next attempts run alone. But the loss is no crash.
+    if (end.kind === "lost")
+      return await this.#fail(attempt, end.error, Math.min(unended, MAX_UNENDED - 1));
+    this.options.deciding.onUnended();
+    return await this.#fail(attempt, end.error, unended);
+  }
+
+  async #commit(attempt: Attempt, change: KeyChange): Promise<Recorded> {
     const { keys, metrics } = this.options;
     const { owned } = attempt.turn;
     let committed: StoredKey | null;
@@ -223,40 +211,59 @@ export class AlarmAttempts {
       throw error;
     }
     if (committed === null)
-      return await this.#fail(attempt, {
-        kind: "failed",
-        error: directWriteError(owned.key).message,
-      });
+      return await this.#fail(attempt, directWriteError(owned.key).message, 0);
     metrics.alarms.stored++;
-    return { kind: "ran" };
+    return [{ kind: "ran" }, committed];
   }
 
   /** Stores the attempt's error, unless the alarm was replaced. A write of the state does not prevent that. */
   async #fail(
     { turn: { owned }, number: attempts, before, stored }: Attempt,
-    end: Extract<HandlerEnd, { kind: "failed" | "unended" }>,
-  ): Promise<RingResult> {
+    message: string,
+    unended: number,
+  ): Promise<Recorded> {
     const { keys, metrics } = this.options;
-    const error = end.error.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
-    const unended = end.kind === "unended" ? (before.unended ?? 0) + 1 : 0;
+    const error = message.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
     const alarm: StoredAlarm =
       attempts >= MAX_ATTEMPTS || unended >= MAX_UNENDED
         ? { attempts, error }
         : { at: this.#retryAt(before, attempts), attempts, ...(unended > 0 && { unended }), error };
     metrics.alarms.failed++;
     this.#warn(owned.key, alarm);
-    await keys.commit(owned, stored, { alarm }, "alarm");
-    return { kind: "failed", error };
+    return [{ kind: "failed", error }, await keys.commit(owned, stored, { alarm }, "alarm")];
   }
 
   /** Restores the alarm with its time, so it is still due, and shows as late. */
-  async #takeBack({ turn, before, stored }: Attempt, error: HedgerowError): Promise<RingResult> {
+  async #takeBack({ turn, before, stored }: Attempt, error: HedgerowError): Promise<Recorded> {
     const { keys, metrics } = this.options;
     const hasMoved = error.code === "moved";
     if (hasMoved) metrics.alarms.discarded++;
-    await keys.commit(turn.owned, stored, { alarm: before }, "alarm");
+    const restored = await keys.commit(turn.owned, stored, { alarm: before }, "alarm");
     if (hasMoved) throw error;
-    return { kind: "no_handler", error: error.message };
+    if (error.code === "overloaded") return [{ kind: "busy" }, restored];
+    return [{ kind: "no_handler", error: error.message }, restored];
+  }
+
+  /** Takes back an attempt that has timed out in a queue of its process. Never rejects. */
+  async #takeBackLate(
+    { turn, before, stored }: Attempt,
+    recorded: Promise<Recorded>,
+  ): Promise<void> {
+    const { key } = turn.owned;
+    try {
+      // The caller of `ring` gets the error.
+      const [, current] = await recorded.catch(() => [null, stored] as const);
+      turn.enterStage("commit");
+      if (current !== null)
+        await this.options.keys.commit(turn.owned, current, { alarm: before }, "alarm");
+    } catch (error) {
+      this.#warnOfUnstored(key, error);
+    }
+  }
+
+  #warnOfUnstored(key: string, error: unknown): void {
+    const problem = "cannot store that an alarm's attempt does not count, so it may count";
+    this.#warner.warn("unstored", problem, { key, ...errorFields(error) });
   }
 
   #warn(key: string, { at, attempts = 0, error = "" }: StoredAlarm): void {
@@ -274,24 +281,4 @@ export class AlarmAttempts {
   #wallMs(): number {
     return this.options.runtime.clock.wallMicros() / 1e3;
   }
-}
-
-function handlerEndOf(thrown: unknown, turn: OwnTurn, operation: Operation): HandlerEnd {
-  const { key, heldForMs } = turn.owned;
-  if (isRelayed(thrown, "outcome_unknown"))
-    return { kind: "unended", error: noResultError(key).message };
-  if (isRelayed(thrown, "moved", "unavailable", "overloaded", "no_handler", "stopped"))
-    return { kind: "uncounted", error: thrown.error };
-  if (turn.isHandedOver()) return { kind: "uncounted", error: keyMovedError(key) };
-  if (heldForMs === 0) {
-    const problem = "the owner lost the key during the attempt";
-    return { kind: "failed", error: `${problem}: see the log of its node` };
-  }
-  if (operation.ended?.code !== "timeout")
-    return { kind: "failed", error: handlerFailedError(thrown).message };
-  const problem = `the alarm's handler has not ended within ${operation.timeoutMs} ms, and its key waits until it has`;
-  return {
-    kind: "failed",
-    error: `${problem}: end it at its signal or restart its process, or give slow work a longer timeout`,
-  };
 }

@@ -2,40 +2,73 @@ import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 import { HedgerowError } from "../errors.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { StepGate } from "./step-gate.ts";
 
 /** Milliseconds for which an attempt waits for the others. It has its key's turn meanwhile, and the next notice tries again. */
 const WAIT_MS = 250;
-/** Milliseconds without a deciding attempt after an attempt without a result. A dying process may still accept a request. */
+/** Milliseconds without a deciding attempt after a step without a result. A dying process may still accept a request. */
 const AFTER_CRASH_MS = 1_000;
+/** Milliseconds for which a deciding attempt waits for other steps, and then keeps them back. A sender waits for a message. */
+const WINDOW_MS = { alarms: 5_000, messages: 1_000 } as const;
 
 /**
- * Runs one deciding attempt at a time on this node. An attempt is deciding if its alarm has failed should it have no
- * result. A crash ends all attempts of its process, so only a lone one shows which alarm causes it.
+ * Runs deciding attempts alone on this node. An attempt is deciding if its alarm has failed should it have no result.
+ * A crash ends all steps of its process, so only a lone one shows that its alarm is the cause.
  */
 export class DecidingAttempts {
+  /** All other attempts pass this gate, and all steps of messages the next. */
+  readonly alarms: StepGate;
+  readonly messages: StepGate;
   readonly #mutex = new KeyedMutex("a deciding attempt");
   #pausedUntil = -Infinity;
 
   constructor(
     private readonly clock: Clock,
     private readonly shutdown: AbortSignal,
-  ) {}
+  ) {
+    this.alarms = new StepGate(clock, WINDOW_MS.alarms);
+    this.messages = new StepGate(clock, WINDOW_MS.messages);
+  }
 
   /** The right to run a deciding attempt, until it is disposed; null if the attempt must wait. Throws `stopped`. */
   async tryAcquire(): Promise<Disposable | null> {
     using operation = new Operation(this.clock, "onAlarm", {}, WAIT_MS, this.shutdown);
+    using held = new DisposableStack();
     try {
-      const held = await this.#mutex.take("", operation);
-      if (this.clock.now() >= this.#pausedUntil) return held;
-      held[Symbol.dispose]();
+      held.use(await this.#mutex.take("", operation));
     } catch (error) {
-      if (!HedgerowError.is(error, "timeout")) throw error;
+      if (HedgerowError.is(error, "timeout")) return null;
+      throw error;
     }
-    return null;
+    for (const gate of [this.alarms, this.messages]) {
+      if (this.#isPaused) return null;
+      held.defer(() => gate.open());
+      await gate.close(this.shutdown);
+    }
+    return this.#isPaused ? null : held.move();
   }
 
-  /** Call it when any attempt has ended without a result. */
-  onCrash(): void {
+  /** Call it after `tryAcquire`. Returns whether no other step runs. If one does, lets further ones start. */
+  isolate(): boolean {
+    if (this.alarms.isIdle && this.messages.isIdle) return true;
+    this.alarms.open();
+    this.messages.open();
+    return false;
+  }
+
+  /** Lets other steps start beside a slow deciding attempt. Calls `prepare` before the first one, at most once. */
+  shareAfterWindows(prepare: () => Promise<void>): void {
+    let prepared: Promise<void> | undefined;
+    for (const gate of [this.alarms, this.messages])
+      gate.openAfterWindow(() => (prepared ??= prepare()));
+  }
+
+  /** Call it when any step has ended without a result. */
+  onUnended(): void {
     this.#pausedUntil = this.clock.now() + AFTER_CRASH_MS;
+  }
+
+  get #isPaused(): boolean {
+    return this.clock.now() < this.#pausedUntil;
   }
 }

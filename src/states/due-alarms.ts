@@ -7,6 +7,7 @@ import { FIRST_PAUSE_MS, type StoredAlarm } from "./stored-alarm.ts";
 
 /** Milliseconds for which messages wait for a second attempt. A longer pause means that a clock has jumped. */
 const MAX_RETRY_WAIT_MS = 2 * FIRST_PAUSE_MS;
+const NOT_CALLED = "other handlers take all slots or threads";
 
 export interface DueAlarmsOptions {
   readonly clock: Clock;
@@ -39,17 +40,22 @@ export class DueAlarms {
     const { attempts, runner } = this.options;
     const { key } = turn.owned;
     let isTakenBack = false;
+    let cause: string | null = null;
     try {
       const cue = { prefix, knownTimestamp: 0, force: false };
       const result = await attempts.ring(turn, cue, () => (isTakenBack = true));
-      const mustWait = result.kind === "no_handler" && (isTakenBack || runner.awaitsProcess);
-      return mustWait ? alarmFirstError(key, result.error) : null;
+      if (result.kind === "busy") cause = NOT_CALLED;
+      else if (result.kind === "deferred") cause = "it must run alone after two crashes";
+      else if (result.kind === "no_handler" && (isTakenBack || runner.awaitsProcess))
+        cause = result.error;
     } catch (error) {
       // Even an unknown outcome is the alarm's. The message has reached no handler.
-      return alarmFirstError(key, messageOf(error));
-    } finally {
-      turn.release();
+      cause = messageOf(error);
     }
+    turn.release();
+    await turn.ended();
+    if (isTakenBack) cause ??= NOT_CALLED;
+    return cause === null ? null : alarmFirstError(key, cause);
   }
 }
 

@@ -12,6 +12,8 @@ import type { AbandonedHandlersOptions } from "../portable/abandoned-handlers.ts
 import { MAX_STATE_BYTES } from "../portable/state-json.ts";
 import { sleep } from "../runtime/operation.ts";
 import { AlarmAttempts, type RingResult } from "./alarm-attempts.ts";
+import { AlarmSlots } from "./alarm-slots.ts";
+import { DecidingAttempts } from "./deciding-attempts.ts";
 import { DueAlarms } from "./due-alarms.ts";
 import { MessageSteps } from "./message-steps.ts";
 import { StateVersions } from "./state-versions.ts";
@@ -59,6 +61,7 @@ export class KeySteps {
   readonly #keys: StoredKeys;
   readonly #messages: MessageSteps;
   readonly #alarms: AlarmAttempts;
+  readonly #slots: AlarmSlots;
   readonly #warner: RateLimitedWarner;
   /** The calls of `ring` that are in progress, by key. */
   readonly #rings = new Map<string, Promise<RingResult>>();
@@ -75,8 +78,10 @@ export class KeySteps {
       onStateStored: (key, state) => this.#warnIfLarge(key, state),
     });
     const versions = new StateVersions({ runner, members: options.members });
-    const shared = { ...options, clock, keys: this.#keys, runner, versions };
-    this.#alarms = new AlarmAttempts(shared);
+    const deciding = new DecidingAttempts(clock, options.shutdown);
+    const shared = { ...options, clock, keys: this.#keys, runner, versions, deciding };
+    this.#slots = new AlarmSlots(clock, runner);
+    this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ clock, runner, attempts: this.#alarms });
     this.#messages = new MessageSteps({ ...shared, dueAlarms });
     this.#warner = new RateLimitedWarner(clock, options.logger);
@@ -113,6 +118,11 @@ export class KeySteps {
     return running.then((result) =>
       result.kind === "ran" || result.kind === "failed" ? result : this.ring(key, 0, { force }),
     );
+  }
+
+  /** Whether the key's alarm has waited for a slot for a second. */
+  isBlocked(key: string): boolean {
+    return this.#slots.isBlocked(key);
   }
 
   /** Resolves when no commit of a step is in progress, or after 2 s. */

@@ -4,6 +4,7 @@ import { checkBytes } from "../limits.ts";
 import { handlerFailedError } from "../messaging/handler-runner.ts";
 import type { StepMessage } from "../owners/key-messages.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import type { DecidingAttempts } from "./deciding-attempts.ts";
 import type { DueAlarms } from "./due-alarms.ts";
 import { keyChangeOf, stateForStep } from "./key-change.ts";
 import type { StateVersions } from "./state-versions.ts";
@@ -21,6 +22,7 @@ export interface MessageStepsOptions {
   readonly runner: StepRunner;
   readonly versions: StateVersions;
   readonly dueAlarms: DueAlarms;
+  readonly deciding: DecidingAttempts;
   readonly metrics: StepMetrics;
 }
 
@@ -101,7 +103,12 @@ export class MessageSteps {
     message: StepMessage,
     stored: StoredKey,
   ): Promise<StepOutcome | HedgerowError> {
+    const { deciding } = this.options;
     const { data, context } = message;
+    // A deciding attempt may be waiting for a message of its own.
+    const entered = message.isFromAlarm ? null : deciding.messages.enter();
+    using _ = entered instanceof Promise ? await entered : entered;
+    if (entered instanceof Promise) checkWanted(message);
     const state = stateForStep(context.key, stored);
     const timeMs = Math.floor(this.options.clock.wallMicros() / 1e3);
     const request = { prefix, state, data, alarmAt: stored.alarm.value?.at ?? null, timeMs };
@@ -110,7 +117,10 @@ export class MessageSteps {
       outcome = await this.options.runner.run(request, context);
     } catch (thrown) {
       // Not `moved`, although a dead process loses its keys: the message may have killed it, and would kill the next.
-      if (isRelayed(thrown, "outcome_unknown")) throw noResultError(context.key);
+      if (isRelayed(thrown, "outcome_unknown")) {
+        deciding.onUnended();
+        throw noResultError(context.key);
+      }
       outcome = isRejected(thrown) ? rejectedError(thrown) : handlerFailedError(thrown);
     }
     checkWanted(message);

@@ -15,6 +15,7 @@ export const FAILED_SEEDS = {
   schedules: [],
   spill: [],
   states: [],
+  troubledAlarms: [],
   topicRestarts: [],
   topics: [],
 } satisfies Record<string, number[]>;

@@ -84,6 +84,10 @@ export class TestNodeCalls {
       this.#ringOnce(key),
     );
     if (result.kind === "ran") return;
+    if (result.kind === "busy") {
+      const problem = `the alarm of ${JSON.stringify(key)} has found no free slot or thread`;
+      throw new HedgerowError("overloaded", `${problem}: end the other handlers`);
+    }
     if (result.kind === "failed") throw new HedgerowError("handler_failed", result.error);
     const query = { prefix: key, after: "", phases: [], limit: 1 };
     const [first] = (await this.parts.alarms?.admin.list(query, { signal }))?.alarms ?? [];

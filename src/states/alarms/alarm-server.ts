@@ -7,6 +7,7 @@ import {
 } from "../../gen/hedgerow/v1/alarms_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../portable/run-step.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { KeySteps, RingResult } from "../key-steps.ts";
 
@@ -14,11 +15,8 @@ type Result = MessageInitShape<typeof NoticeResultSchema>;
 
 /** Maximum notices of a request. A leader sends fewer. */
 const MAX_NOTICES = 256;
-/**
- * Maximum alarms of one prefix in progress on this node. Python's client and `--on-key` run 256 handlers at once, so
- * messages keep some, and no attempt spends its time in a queue.
- */
-export const MAX_RINGING_ALARMS = 192;
+/** Maximum notices of one prefix in progress on this node. `AlarmSlots` decides how many of their handlers run. */
+export const MAX_RINGING_ALARMS = MAX_CONCURRENT_ALARMS;
 /**
  * Milliseconds for which a response waits for attempts: for all, and for the rest when half have ended. The wait keeps the
  * leader from sending faster than handlers run. Its end keeps slow handlers from holding the leader's open notices.
@@ -37,7 +35,7 @@ interface PrefixRings {
 interface AlarmServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly steps: Pick<KeySteps, "ring">;
+  readonly steps: Pick<KeySteps, "ring" | "isBlocked">;
 }
 
 /** Serves the leader's notices on an owner of keys. */
@@ -72,7 +70,8 @@ export class AlarmServer {
     if (rings.keys.size === 0 && !lacksHandler && this.#byPrefix.get(prefix) === rings)
       this.#byPrefix.delete(prefix);
     return notices.map(({ key }) => {
-      const outcome = busy.has(key) ? NoticeOutcome.BUSY : NoticeOutcome.IN_PROGRESS;
+      const isBusy = busy.has(key) || this.options.steps.isBlocked(key);
+      const outcome = isBusy ? NoticeOutcome.BUSY : NoticeOutcome.IN_PROGRESS;
       return ended.get(key) ?? (lacksHandler ? noHandler.result : { outcome });
     });
   }
@@ -118,6 +117,7 @@ export class AlarmServer {
 
 function resultOf(ring: RingResult): Result {
   if (ring.kind === "not_due") return { outcome: NoticeOutcome.NOT_DUE, dueInMs: ring.dueInMs };
+  if (ring.kind === "busy") return { outcome: NoticeOutcome.BUSY };
   if (ring.kind === "deferred") return { outcome: NoticeOutcome.DEFERRED };
   if (ring.kind === "no_handler") return { outcome: NoticeOutcome.NO_HANDLER, error: ring.error };
   return { outcome: NoticeOutcome.ENDED };

@@ -38,7 +38,7 @@ export interface AlarmsOptions extends LeaderAccess {
   readonly log: Pick<Log, "commits" | "reader" | "writer" | "statePrefixes">;
   /** Both are null if keys have no owners. */
   readonly owners: Pick<Owners, "ownerOf"> | null;
-  readonly steps: Pick<KeySteps, "ring"> | null;
+  readonly steps: Pick<KeySteps, "ring" | "isBlocked"> | null;
 }
 
 /**

@@ -305,3 +305,27 @@ test("an alarm's handler that awaits a message to its own key fails with the cyc
     error: expect.stringContaining("wait in a cycle"),
   });
 });
+
+test("messages that set a failing alarm to a due time keep its count and its pauses", () => {
+  const story = new StepStory({ nodes: 1 });
+  story.handlers.onAlarm = fail;
+  for (let i = 0; i < 48; i++) {
+    story.send("alarm:0");
+    story.pass(250);
+  }
+  expect(story.handlers.attempts).toEqual([1, 2, 3, 4]);
+});
+
+test("a crash does not decide against a slow third attempt once a message has run beside it", () => {
+  const story = new StepStory({ nodes: 1 });
+  const node = story.owner;
+  story.handlers.onAlarm = () => story.sleep(4_000);
+  story.send("alarm:60000");
+  story.put({ at: 0, attempts: 2, unended: 2 }, ALARM_ROWS + KEY);
+  story.untilAttempts(1, 2_000);
+  expect(story.outcome(story.start("move", {}, `${KEY}0`)).tookMs).toBeWithin(900, 1_100);
+  story.cluster.crash(node);
+  story.cluster.restart(node);
+  story.pass(20_000);
+  expect([story.handlers.attempts, story.game?.rings, story.alarm]).toEqual([[3, 4], 1, null]);
+});

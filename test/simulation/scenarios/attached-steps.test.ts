@@ -2,24 +2,20 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { AttachServer } from "../../../src/attach/attach-server.ts";
-import { AttachedMember } from "../../../src/client/attach/attached-member.ts";
+import { DeliveryRunner, type MemberHandlers } from "../../../src/client/attach/delivery-runner.ts";
 import * as wire from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import {
   formatPrefixSetting,
   prefixSettingName,
 } from "../../../src/keys/state-prefixes/prefix-setting.ts";
-import { silentLogger } from "../../../src/observe/logger.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
-import { NodeLink } from "../attach/node-link.ts";
+import { PlainProcess } from "../states/plain-process.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
-import { Machine } from "../world/machine.ts";
-import { KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
+import { ALARM_TIMEOUT_MS, KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
-
-type Handlers = ConstructorParameters<typeof AttachedMember>[0]["handlers"];
 
 /** One node with `--attach`. */
 class AttachedStory extends StepStory {
@@ -32,25 +28,11 @@ class AttachedStory extends StepStory {
   }
 
   /** Attaches a process, by default with the story's handlers. */
-  attach(handlers: Handlers = { steps: this.handlers.runner }) {
+  attach(handlers: MemberHandlers = { steps: this.handlers.runner }) {
     const { cluster } = this;
-    const machine = new Machine(cluster.scheduler);
-    const node = cluster.nodes[0] as SimulatedNode;
-    const calls = new NodeLink(cluster, node, { name: "service", machine }, cluster.prng.fork());
-    const runtime = { clock: machine, random: cluster.prng.fork() };
-    const member = new AttachedMember({
-      runtime,
-      logger: silentLogger,
-      calls,
-      handlers,
-      process: "service",
-    });
-    this.value(member.start());
-    const crash = () => {
-      calls.closeConnections();
-      machine.kill();
-    };
-    return { close: () => member.close(), crash };
+    const process = new PlainProcess(cluster, cluster.nodes[0] as SimulatedNode, handlers);
+    this.value(process.member.start());
+    return process;
   }
 }
 
@@ -220,8 +202,7 @@ test.each(["a standby", "no standby"])(
   (other) => {
     const story = new AttachedStory();
     const active = story.attach();
-    // The result follows the renewal that drops the role. An earlier one would count as an ordinary failure.
-    story.handlers.onAlarm = (step) => untilAborted(step).finally(() => story.sleep(50));
+    story.handlers.onAlarm = untilAborted;
     story.send("alarm:0");
     if (other === "a standby") story.attach();
     story.untilAttempts(1, 2_000);
@@ -232,3 +213,38 @@ test.each(["a standby", "no standby"])(
     expect([story.handlers.attempts, story.game?.rings]).toEqual([[1, 1], 1]);
   },
 );
+
+test.each(["a standby", "no standby"])(
+  "with %s, an attempt that outlasts its closing process does not count",
+  (other) => {
+    const story = new AttachedStory();
+    const active = story.attach();
+    story.handlers.onAlarm = () => new Promise(() => {});
+    story.send("alarm:3000");
+    if (other === "a standby") story.attach();
+    story.untilAttempts(1, 5_000);
+    story.pass(1_000);
+    story.handlers.onAlarm = () => {};
+    story.value(active.close());
+    if (other === "no standby") story.attach();
+    story.pass(5_000);
+    expect([story.handlers.attempts, story.game?.rings]).toEqual([[1, 1], 1]);
+  },
+);
+
+test.each([
+  ["at once", 0],
+  ["after its timeout", ALARM_TIMEOUT_MS + 500],
+])("an attempt that its process refuses %s does not count, and no message passes it", (_, ms) => {
+  const story = new AttachedStory();
+  story.attach();
+  story.steps.ring = async () => ({ kind: "deferred" }); // only the message fires the alarm
+  story.send("alarm:0");
+  story.pass(100);
+  using _run = spyOn(DeliveryRunner.prototype, "run").mockImplementationOnce(async () => {
+    await story.sleep(ms);
+    return { result: { case: "refused", value: true } };
+  });
+  story.value(story.start("move cancel", { timeoutMs: 20_000 }));
+  expect([story.handlers.attempts, story.game]).toEqual([[1], { moves: 1, rings: 1 }]);
+});

@@ -3,8 +3,13 @@ import { spyOn } from "bun:test";
 import { isRejected, Rejected } from "../../../src/errors.ts";
 import { Log } from "../../../src/keys/log.ts";
 import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { AlarmCalls } from "../../../src/states/alarm-calls.ts";
+import { AlarmSlots } from "../../../src/states/alarm-slots.ts";
 import { AlarmFollower } from "../../../src/states/alarms/alarm-follower.ts";
+import { DecidingAttempts } from "../../../src/states/deciding-attempts.ts";
+import { DueAlarms } from "../../../src/states/due-alarms.ts";
 import { KeySteps } from "../../../src/states/key-steps.ts";
+import { StepGate } from "../../../src/states/step-gate.ts";
 import { type StoredKey, StoredKeys } from "../../../src/states/stored-keys.ts";
 
 type CommitArguments = Parameters<StoredKeys["commit"]>;
@@ -129,4 +134,40 @@ export function trustNotices(): Disposable {
 /** A leader reads the alarms once, and misses all later ones. */
 export function missNewAlarms(): Disposable {
   return spyOn(AlarmFollower.prototype, "watch").mockResolvedValue();
+}
+
+/** A message does not give way to its key's due alarm. */
+export function overtakeAlarms(): Disposable {
+  return spyOn(DueAlarms.prototype, "runBefore").mockReturnValue(false);
+}
+
+/** Each alarm gets a slot at once. */
+export function dropAlarmLimits(): Disposable {
+  return spyOn(AlarmSlots.prototype, "hasFreeSlot").mockReturnValue(true);
+}
+
+/** A deciding attempt runs beside other steps, and a crash decides against it all the same. */
+export function shareDecidingAttempts(): Disposable {
+  const spies = new DisposableStack();
+  spies.use(spyOn(StepGate.prototype, "close").mockResolvedValue());
+  spies.use(spyOn(DecidingAttempts.prototype, "isolate").mockReturnValue(true));
+  spies.use(spyOn(DecidingAttempts.prototype, "shareAfterWindows").mockReturnValue());
+  return spies;
+}
+
+/** A crash never decides against an attempt. */
+export function excuseCrashes(): Disposable {
+  return spyOn(DecidingAttempts.prototype, "isolate").mockReturnValue(false);
+}
+
+/** An attempt that a planned stop ends counts as a crash. */
+export function chargePlannedStops(): Disposable {
+  const { call } = AlarmCalls.prototype;
+  return spyOn(AlarmCalls.prototype, "call").mockImplementation(async function (
+    this: AlarmCalls,
+    attempt,
+  ) {
+    const called = await call.call(this, attempt);
+    return called.end.kind === "uncounted" ? { end: { kind: "unended", error: "stop" } } : called;
+  });
 }

@@ -1,0 +1,132 @@
+import type { StepRunner } from "../api/step-runner.ts";
+import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
+import type { OwnTurn } from "../owners/key-messages.ts";
+import { MAX_CONCURRENT_ALARMS } from "../portable/run-step.ts";
+import { onAbort } from "../runtime/abort.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { keyMovedError } from "./step-errors.ts";
+
+/** Share of the service's concurrent handlers that the alarms of all prefixes may take. Messages keep the rest. */
+const ALARM_SHARE = 7 / 8;
+/** A prefix holds at most this many slots for each free one, so it leaves some to the next. One prefix gets 192 of 224. */
+const HELD_PER_FREE = 6;
+/** Milliseconds after which a waiting attempt counts as blocked, and between its tries for a spare slot. */
+const BLOCKED_MS = 1_000;
+/** Milliseconds for which an attempt waits. Its stored alarm may be stale by then. The next notice or message waits again. */
+const MAX_WAIT_MS = 5_000;
+
+export type SlotTurn = Pick<OwnTurn, "owned" | "waitingMessages" | "waitingAlarmDepth">;
+
+interface Waiter {
+  readonly prefix: string;
+  readonly turn: SlotTurn;
+  readonly since: number;
+  readonly end: (slot: Disposable | null) => void;
+}
+
+/** Limits the alarm handlers that run on this node: by the limit of each prefix, and for all prefixes together. */
+export class AlarmSlots {
+  readonly #heldByPrefix = new Map<string, number>();
+  #held = 0;
+  /** The spare slots in use, each as its depth and prefix. */
+  readonly #spares = new Set<string>();
+  /** By key, oldest first. */
+  readonly #waiters = new Map<string, Waiter>();
+  /** Every second slot goes to an alarm for which a message waits. The others go to the oldest, so none starves. */
+  #prefersMessages = true;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly runner: StepRunner,
+  ) {}
+
+  /** A slot, until it is disposed; null if none is free. */
+  tryTake(prefix: string): Disposable | null {
+    if (!this.hasFreeSlot(prefix)) return null;
+    this.#count(prefix, 1);
+    return disposableOf(() => {
+      this.#count(prefix, -1);
+      this.#admitWaiters();
+    });
+  }
+
+  hasFreeSlot(prefix: string): boolean {
+    const { runner } = this;
+    const handlers = runner.maxConcurrentSteps ?? SERVICE_BOUNDS.running;
+    const free = Math.max(1, Math.floor(ALARM_SHARE * handlers)) - this.#held;
+    const limit = runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
+    return (this.#heldByPrefix.get(prefix) ?? 0) < Math.min(limit, HELD_PER_FREE * free);
+  }
+
+  /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved`. */
+  async wait(prefix: string, turn: SlotTurn): Promise<Disposable | null> {
+    const { key, signal } = turn.owned;
+    if (signal.aborted) throw keyMovedError(key);
+    const { promise, resolve } = Promise.withResolvers<Disposable | null>();
+    const end = (slot: Disposable | null) => {
+      this.#waiters.delete(key);
+      timer.cancel();
+      unfollow();
+      resolve(slot);
+    };
+    const waiter = { prefix, turn, since: this.clock.now(), end };
+    const retry = () => {
+      // A new process may have a higher limit.
+      const slot = this.tryTake(prefix) ?? this.#tryTakeSpare(waiter);
+      if (slot !== null || this.clock.now() - waiter.since >= MAX_WAIT_MS) end(slot);
+      else timer = this.clock.schedule(BLOCKED_MS, retry);
+    };
+    let timer = this.clock.schedule(BLOCKED_MS, retry);
+    const unfollow = onAbort(signal, () => end(null));
+    this.#waiters.set(key, waiter);
+    const slot = await promise;
+    if (slot === null && signal.aborted) throw keyMovedError(key);
+    return slot;
+  }
+
+  /** Whether the key's alarm has waited for a slot for a second. */
+  isBlocked(key: string): boolean {
+    return this.clock.now() - (this.#waiters.get(key)?.since ?? Infinity) >= BLOCKED_MS;
+  }
+
+  /** The handlers in all slots may await messages that wait for further alarms. One spare for each depth ends that deadlock. */
+  #tryTakeSpare({ prefix, turn }: Waiter): Disposable | null {
+    const depth = turn.waitingAlarmDepth();
+    const name = `${depth} ${prefix}`;
+    if (depth === 0 || this.#spares.has(name)) return null;
+    this.#spares.add(name);
+    return disposableOf(() => {
+      this.#spares.delete(name);
+      const next = this.#waiters
+        .values()
+        .find((each) => each.prefix === prefix && each.turn.waitingAlarmDepth() === depth);
+      next?.end(this.#tryTakeSpare(next));
+    });
+  }
+
+  #admitWaiters(): void {
+    while (this.#waiters.size > 0) {
+      const ready = () => this.#waiters.values().filter(({ prefix }) => this.hasFreeSlot(prefix));
+      const oldest = ready().next().value;
+      if (oldest === undefined) return;
+      const awaited =
+        this.#prefersMessages && ready().find(({ turn }) => turn.waitingMessages() > 0);
+      const next = awaited || oldest;
+      this.#prefersMessages = !awaited;
+      next.end(this.tryTake(next.prefix));
+    }
+  }
+
+  #count(prefix: string, change: 1 | -1): void {
+    const held = (this.#heldByPrefix.get(prefix) ?? 0) + change;
+    if (held === 0) this.#heldByPrefix.delete(prefix);
+    else this.#heldByPrefix.set(prefix, held);
+    this.#held += change;
+  }
+}
+
+function disposableOf(release: () => void): Disposable {
+  const stack = new DisposableStack();
+  stack.defer(release);
+  return stack;
+}

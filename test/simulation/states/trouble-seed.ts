@@ -1,0 +1,188 @@
+import { HedgerowError } from "../../../src/errors.ts";
+import { ALARM_ROWS, parseAlarm, type StoredAlarm } from "../../../src/states/stored-alarm.ts";
+import { Story } from "../scenarios/world.ts";
+import { isUp, type SimulatedNode } from "../world/cluster.ts";
+import { Machine } from "../world/machine.ts";
+import { PlainProcess } from "./plain-process.ts";
+import {
+  ALARM_LIMITS,
+  type Manner,
+  mannerOf,
+  TroubledService,
+  type TroubleOrder,
+} from "./troubled-service.ts";
+
+const HEALTHY: readonly Manner[] = ["ticks", "slow", "once"];
+/** Milliseconds within which a key without an alarm must reply while other alarms block. */
+const REPLY_MS = 1_000;
+/** Milliseconds within which alarms must have failed that crash their process at once. Ten attempts take longer. */
+const CRASHES_MS = 300_000;
+
+export interface TroubleRun {
+  readonly seed: number;
+  readonly violations: readonly string[];
+  readonly counts: Readonly<Record<"crashes" | "alarmsFirst", number>>;
+}
+
+/**
+ * Runs healthy alarms on one node beside one kind of trouble. In odd seeds the node runs the handlers, and in even seeds an
+ * attached process. By the seed's remainder of 3, alarms block and hang, other keys crash the process, or planned stops follow each other.
+ */
+export function runTroubleSeed(seed: number): TroubleRun {
+  const story = new TroubleStory(seed);
+  [() => story.block(), () => story.crash(), () => story.stop()][seed % 3]?.();
+  story.pass(15_000);
+  const { alarmsFirst } = story.service;
+  const violations = [...story.service.violations, ...story.wrong];
+  return { seed, violations, counts: { crashes: story.crashes, alarmsFirst } };
+}
+
+function keysOf(prefix: string, manner: Manner | "plain", count: number): string[] {
+  return Array.from({ length: count }, (_, i) => `${prefix}${manner}/${i}`);
+}
+
+class TroubleStory extends Story {
+  readonly service: TroubledService;
+  crashes = 0;
+  readonly #isAttached: boolean;
+  /** The keys whose alarms were ever stored as failed. */
+  readonly #failed = new Set<string>();
+  #process: PlainProcess | null = null;
+
+  constructor(seed: number) {
+    const isAttached = seed % 2 === 0;
+    const self = { story: null as TroubleStory | null };
+    const configure = () => ({
+      sharding: { shards: 3, placement: "rendezvous" as const },
+      statePrefixes: Object.keys(ALARM_LIMITS),
+      stepRunner: isAttached ? undefined : (self.story as TroubleStory).#libraryRunner(),
+    });
+    super({ nodes: 0, leaseMs: 2_000, attach: () => isAttached, configure }, seed);
+    self.story = this;
+    this.#isAttached = isAttached;
+    this.service = new TroubledService(this.cluster.prng.fork());
+    this.cluster.database.observe({
+      inserted: (rows) => {
+        for (const { key, value } of rows)
+          if (key.startsWith(ALARM_ROWS) && value !== "")
+            this.#onStored(key.slice(ALARM_ROWS.length), parseAlarm(value));
+      },
+    });
+    this.cluster.add("10.0.0.1:8080");
+    this.settledLeader();
+    if (isAttached) this.#startProcess();
+    this.#setAlarms(keysOf("a/", "ticks", 6), 300);
+  }
+
+  /** More alarms block than the process has threads. Messages go to keys with and without a due alarm meanwhile. */
+  block(): void {
+    const limited = keysOf("few/", "once", 30);
+    this.#setAlarms([...keysOf("few/", "blocks", 1), ...keysOf("a/", "hangs", 20)], 0);
+    this.#setAlarms([...keysOf("a/", "blocks", 120), ...keysOf("b/", "blocks", 140)], 500);
+    this.#setAlarms(limited, 1_000);
+    const plain = Object.keys(ALARM_LIMITS).flatMap((prefix) => keysOf(prefix, "plain", 2));
+    for (let i = 0; i < 60; i++) {
+      this.#sendAnyway(this.cluster.prng.pick(limited));
+      const key = this.cluster.prng.pick(plain);
+      const { error } = this.outcome(this.#send(key, {}, REPLY_MS));
+      if (error !== null) this.service.violations.push(`48 no room: ${key}: ${error.message}`);
+      this.pass(250);
+    }
+  }
+
+  /** New alarms and a retried message crash the process again and again. */
+  crash(): void {
+    const crashing = keysOf("b/", "crashes", 3);
+    const { scheduler, prng } = this.cluster;
+    for (const [i, key] of crashing.entries()) this.#setAlarms([key], 2_000 + i * prng.int(12_000));
+    const end = scheduler.now + CRASHES_MS;
+    const running = () => crashing.filter((key) => !this.#failed.has(key));
+    while (running().length > 0 && scheduler.now < end) {
+      if (this.crashes < 6) this.#sendAnyway("b/plain/0", { crashes: true });
+      this.#sendAnyway(`a/ticks/${prng.int(6)}`);
+      this.pass(prng.between(100, 900));
+    }
+    for (const key of running()) this.service.violations.push(`48 not failed: ${key}`);
+  }
+
+  /** Each stop of the node or of the service interrupts the slow alarms. */
+  stop(): void {
+    const { cluster } = this;
+    this.#setAlarms(keysOf("b/", "slow", 2), 0);
+    for (let i = 0; i < 5; i++) {
+      const since = this.#wallMs;
+      const hasBegun = () => (this.service.alarmRanAt.get("b/slow/0") ?? 0) >= since;
+      cluster.scheduler.runUntilDone(cluster.scheduler.now + 30_000, hasBegun);
+      this.pass(cluster.prng.between(3_000, 4_000));
+      const process = this.#process;
+      if (process !== null && cluster.prng.chance(0.8)) {
+        if (cluster.prng.chance(0.5)) this.#startProcess(); // a standby
+        this.value(process.close());
+        process.crash();
+        if (this.#process === process) this.#startProcess();
+      } else {
+        cluster.stop(this.#node);
+        this.until("the node stops", 30_000, () => !this.#node.machine.alive);
+        cluster.restart(this.#node);
+      }
+    }
+  }
+
+  get #node(): SimulatedNode {
+    return this.cluster.nodes[0] as SimulatedNode;
+  }
+
+  get #wallMs(): number {
+    return this.#node.machine.wallMicros() / 1e3;
+  }
+
+  #libraryRunner() {
+    const crash = () => {
+      this.cluster.crash(this.#node);
+      this.#afterCrash(() => this.cluster.restart(this.#node));
+    };
+    return this.service.runnerAt({ machine: () => this.#node.machine, crash });
+  }
+
+  #startProcess(): void {
+    const machine = new Machine(this.cluster.scheduler);
+    const crash = () => {
+      process.crash();
+      this.#afterCrash(() => this.#startProcess());
+    };
+    const steps = this.service.runnerAt({ machine: () => machine, crash });
+    const process = new PlainProcess(this.cluster, this.#node, { steps }, machine);
+    this.#process = process;
+    void process.member.start({ timeoutMs: CRASHES_MS });
+  }
+
+  /** A long pause makes all retries due at once. */
+  #afterCrash(restart: () => void): void {
+    this.crashes++;
+    this.cluster.scheduler.after(this.cluster.prng.pick([500, 7_000]), restart);
+  }
+
+  #setAlarms(keys: readonly string[], alarmInMs: number): void {
+    this.value(Promise.all(keys.map((key) => this.#send(key, { alarmInMs }))));
+  }
+
+  #send(key: string, order: Partial<TroubleOrder>, timeoutMs = 15_000): Promise<Uint8Array> {
+    const data = JSON.stringify({ ...order, sentAt: this.#wallMs });
+    return this.#node.core.owners.messages.send(key, data, { timeoutMs });
+  }
+
+  /** The trouble may fail this message. Only its order is checked. */
+  #sendAnyway(key: string, order: Partial<TroubleOrder> = {}): void {
+    if (!isUp(this.#node) || !this.#node.core.running) return;
+    this.#send(key, order).catch((error: unknown) => {
+      if (HedgerowError.from(error).code === "internal") this.service.violations.push(`${error}`);
+    });
+  }
+
+  #onStored(key: string, alarm: StoredAlarm): void {
+    if (alarm.at !== undefined) return;
+    this.#failed.add(key);
+    if (HEALTHY.includes(mannerOf(key)))
+      this.service.violations.push(`48 charged: the alarm of ${key} has failed: ${alarm.error}`);
+  }
+}

@@ -5,7 +5,7 @@ import type { OwnTurn } from "../owners/key-messages.ts";
 import {
   AlarmCalls,
   type AlarmCallsOptions,
-  type Attempt,
+  type StoredAttempt,
   type AttemptEnd,
 } from "./alarm-calls.ts";
 import type { AlarmSlots } from "./alarm-slots.ts";
@@ -52,7 +52,7 @@ export interface AlarmAttemptsOptions extends AlarmCallsOptions {
   readonly metrics: StepMetrics;
 }
 
-interface BegunAttempt extends Attempt {
+interface BegunAttempt extends StoredAttempt {
   /** The key with the stored attempt, once a running call of `#storeShared` has ended. */
   current: Promise<StoredKey> | StoredKey;
   hasEnded?: true;
@@ -173,7 +173,7 @@ export class AlarmAttempts {
   }
 
   /** Stores that a crash no longer decides against this attempt, since other steps will run beside it. Never rejects. */
-  async #storeShared({ turn: { owned }, stored }: Attempt): Promise<StoredKey> {
+  async #storeShared({ turn: { owned }, stored }: StoredAttempt): Promise<StoredKey> {
     const alarm = { ...stored.alarm.value, unended: MAX_UNENDED - 1 };
     try {
       return (await this.options.keys.commit(owned, stored, { alarm }, "alarm")) ?? stored;
@@ -188,7 +188,7 @@ export class AlarmAttempts {
     return this.options.slots.wait(prefix, turn);
   }
 
-  async #record(attempt: Attempt, end: AttemptEnd): Promise<Recorded> {
+  async #record(attempt: StoredAttempt, end: AttemptEnd): Promise<Recorded> {
     if (end.kind === "returned") return await this.#commit(attempt, end.change);
     if (end.kind === "uncounted") return await this.#takeBack(attempt, end.error);
     if (end.kind === "failed") return await this.#fail(attempt, end.error, 0);
@@ -200,7 +200,7 @@ export class AlarmAttempts {
     return await this.#fail(attempt, end.error, unended);
   }
 
-  async #commit(attempt: Attempt, change: KeyChange): Promise<Recorded> {
+  async #commit(attempt: StoredAttempt, change: KeyChange): Promise<Recorded> {
     const { keys, metrics } = this.options;
     const { owned } = attempt.turn;
     let committed: StoredKey | null;
@@ -218,7 +218,7 @@ export class AlarmAttempts {
 
   /** Stores the attempt's error, unless the alarm was replaced. A write of the state does not prevent that. */
   async #fail(
-    { turn: { owned }, number: attempts, before, stored }: Attempt,
+    { turn: { owned }, number: attempts, before, stored }: StoredAttempt,
     message: string,
     unended: number,
   ): Promise<Recorded> {
@@ -234,7 +234,10 @@ export class AlarmAttempts {
   }
 
   /** Restores the alarm with its time, so it is still due, and shows as late. */
-  async #takeBack({ turn, before, stored }: Attempt, error: HedgerowError): Promise<Recorded> {
+  async #takeBack(
+    { turn, before, stored }: StoredAttempt,
+    error: HedgerowError,
+  ): Promise<Recorded> {
     const { keys, metrics } = this.options;
     const hasMoved = error.code === "moved";
     if (hasMoved) metrics.alarms.discarded++;
@@ -246,7 +249,7 @@ export class AlarmAttempts {
 
   /** Takes back an attempt that has timed out in a queue of its process. Never rejects. */
   async #takeBackLate(
-    { turn, before, stored }: Attempt,
+    { turn, before, stored }: StoredAttempt,
     recorded: Promise<Recorded>,
   ): Promise<void> {
     const { key } = turn.owned;

@@ -24,7 +24,7 @@ export interface AlarmCallsOptions extends AbandonedHandlersOptions {
 }
 
 /** An attempt that is stored, and may run. */
-export interface Attempt {
+export interface StoredAttempt {
   readonly turn: OwnTurn;
   readonly prefix: string;
   /** From 1. */
@@ -64,7 +64,7 @@ export class AlarmCalls {
   }
 
   /** Returns at the timeout and at a planned move, even if the handler goes on. Never rejects. */
-  async call(attempt: Attempt): Promise<AlarmCall> {
+  async call(attempt: StoredAttempt): Promise<AlarmCall> {
     const { runtime, shutdown, runner, versions, self } = this.options;
     const { turn, prefix, number, timeoutMs, before, stored, slot } = attempt;
     const { owned } = turn;

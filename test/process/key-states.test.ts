@@ -88,3 +88,38 @@ test.each<[string, HedgerowOptions]>([
     message: expect.stringContaining(problem),
   });
 });
+
+test.each([
+  ["keep their prefix's limit", 2],
+  ["let the event loop turn between handlers that block it", 192],
+])("overdue alarms %s", async (_, maxConcurrentAlarms) => {
+  const seen = { calls: 0, running: 0, maxRunning: 0, inTurn: 0, maxInTurn: 0 };
+  const blocking = keyState({
+    initial: {},
+    maxConcurrentAlarms,
+    onMessage: (_state, _data, step) => step.setAlarm(0),
+    async onAlarm() {
+      seen.maxRunning = Math.max(seen.maxRunning, ++seen.running);
+      seen.maxInTurn = Math.max(seen.maxInTurn, ++seen.inTurn);
+      setImmediate(() => (seen.inTurn = 0));
+      Bun.sleepSync(15);
+      await Bun.sleep(20);
+      seen.running--;
+      seen.calls++;
+    },
+  });
+  const node = await start({
+    ...STALL_PROOF,
+    store: `sqlite:${await testFolder()}/hedgerow.db`,
+    address: "127.0.0.1:0",
+    tls: "none",
+    logger: silentLogger,
+    shards: 3,
+    keyStates: { "games/": blocking },
+  });
+  const keys = Array.from({ length: 24 }, (_, i) => `games/${i}`);
+  await Promise.all(keys.map((key) => node.sendToOwner(key, "", { timeoutMs: 60_000 })));
+  await until("all alarms have fired", () => seen.calls === keys.length, 60_000);
+  expect(seen.maxRunning).toBeLessThanOrEqual(maxConcurrentAlarms);
+  expect(seen.maxInTurn).toBeLessThanOrEqual(2);
+});

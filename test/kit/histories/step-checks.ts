@@ -69,8 +69,8 @@ class KeyChecker {
   readonly #versions: Version[] = [NO_STATE];
   readonly #runs: ReadonlyMap<string, StepRun>;
   readonly #messages: ReadonlyMap<string | undefined, StepMessage>;
-  /** Whether the commits so far have left a stored alarm. */
-  #hasAlarmRow = false;
+  /** The stored alarm that the commits so far have left. */
+  #alarmRow: KeyCommit["alarm"] = null;
 
   constructor(
     private readonly key: string,
@@ -100,7 +100,7 @@ class KeyChecker {
 
   #replay(commit: KeyCommit): void {
     const { writer } = commit;
-    if (commit.alarm !== undefined) this.#hasAlarmRow = commit.alarm !== null;
+    if (commit.alarm !== undefined) this.#alarmRow = commit.alarm;
     if (writer === undefined) this.#checkAlarmAlone(commit);
     else if (writer !== "" && this.#versions.some((version) => version.writer === writer))
       this.#report("wrong version", `the state of ${writer} has two versions`);
@@ -152,12 +152,14 @@ class KeyChecker {
     if (run.verb === "reject") this.#report("rejected step stored", describe(run));
     if (run.verb === "set") {
       const dueAt = (run.wallAt ?? run.at) + (run.delayMs ?? 0);
-      const storedAt = commit.alarm?.at;
+      // A due time leaves a failing alarm its count and its pause.
+      const mayKeep = (run.delayMs ?? 0) <= 0 && this.#alarmRow?.attempts !== undefined;
+      const storedAt = (mayKeep ? this.#alarmRow : commit.alarm)?.at;
       if (storedAt === undefined) this.#report("not together", `${describe(run)} lacks its alarm`);
       return { setter: run, dueAt, storedAt };
     }
     if (isAlarm || run.verb === "cancel" || run.verb === "delete") {
-      if (this.#hasAlarmRow) this.#report("not together", `${describe(run)} has left the alarm`);
+      if (this.#alarmRow) this.#report("not together", `${describe(run)} has left the alarm`);
       return null;
     }
     if (commit.alarm !== undefined)

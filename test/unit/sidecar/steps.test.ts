@@ -136,3 +136,40 @@ test("a node stores the steps of its service, passes on a rejection, and repeats
   await until("the alarm has closed the door", isClosed, 60_000);
   expect(attempts.slice(0, 2)).toEqual(["1", "2"]);
 }, 120_000);
+
+test("an alarm that waits for a connection for half of its timeout never reaches the service", async () => {
+  const kinds: (string | null)[] = [];
+  const url = service(async (request) => {
+    kinds.push(request.headers.get("hedgerow-kind"));
+    await Bun.sleep(100);
+    return Response.json({});
+  });
+  const { runStep } = callback(url, { kind: "key", concurrency: 1 });
+  const message = runStep(MOVE, owned());
+  const error = await failureOf(runStep({ ...MOVE, data: null }, { ...owned(), timeoutMs: 100 }));
+  await message;
+  expect([error instanceof RelayError, kinds]).toEqual([true, ["step"]]);
+  expect(error).toMatchObject({ error: { code: "overloaded" } });
+});
+
+test("blocked alarms leave a part of --callback-concurrency to messages", async () => {
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
+  const attempts: (string | null)[] = [];
+  const url = service(async (request) => {
+    const { message } = (await request.json()) as { message?: string };
+    if (message === "set") return Response.json({ state: {}, alarmInMs: 0 });
+    if (message !== undefined) return Response.json({ reply: `${attempts.length}` });
+    attempts.push(request.headers.get("hedgerow-attempt"));
+    await released;
+    return Response.json({});
+  });
+  const flags = ["--state-prefix", "doors/", "--on-key", url.href, "--callback-concurrency", "4"];
+  const node = await serve(await temporaryFolder(), ["--shards", "7", "--lease", "60s", ...flags]);
+  await using cluster = connect(node.url, { timeoutMs: 20_000 });
+  for (let i = 0; i < 8; i++) await cluster.sendToOwner(`doors/${i}`, "set");
+  await until("alarms block", () => attempts.length >= 3, 60_000);
+  expect(await cluster.sendToOwner("doors/other", "count")).toEqual(bytes("3"));
+  release();
+  await until("all alarms have fired", () => attempts.length >= 8, 60_000);
+  expect(attempts).toEqual(Array(8).fill("1"));
+}, 120_000);

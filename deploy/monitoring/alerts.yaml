@@ -210,6 +210,23 @@ groups:
           summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} have failed, and ring no more.
           description: '"hedgerow alarms --failed" shows the errors, and "hedgerow alarms retry {{ $labels.prefix }}" runs the alarms again.'
           runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
+      # A message may set a failed alarm again before the leader has counted it.
+      - alert: HedgerowAlarmsRestart
+        expr: sum by (namespace, job) (increase(hedgerow_alarms_restarted_total[30m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Alarms of {{ $labels.job }} have failed, and messages have started them again.
+          description: The owner's log has the keys and errors, in the lines "an alarm has failed".
+          runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
+      - alert: HedgerowStateNearlyFull
+        expr: sum by (namespace, job) (increase(hedgerow_large_states_total[30m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A state of {{ $labels.job }} has over 48 KiB, and its steps fail beyond 64 KiB.
+          description: The owner's log has the key, in the line "a state nears the limit". Drop old entries, or use more keys.
+          runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
       # `for` outlasts the range, so the last count of a crashed leader does not alert.
       - alert: HedgerowAlarmsLate
         expr: |

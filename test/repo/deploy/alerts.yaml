@@ -332,6 +332,20 @@ tests:
         eval_time: 24h10m
         exp_samples:
           - { labels: '{alertname="HedgerowSchedulePaused", schedule="report"}', value: 1 }
+  - name: a restarted alarm and a large state alert for half an hour
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x50" }
+      - { series: 'hedgerow_alarms_restarted_total{job="h", instance="a"}', values: "0x4 1x45" }
+      - { series: 'hedgerow_large_states_total{job="h", instance="a"}', values: "0x4 3x45" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="HedgerowAlarmsRestart"}', value: 1 }
+          - { labels: '{alertname="HedgerowStateNearlyFull"}', value: 1 }
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 40m, exp_samples: [] }
   - name: failed alarms alert through a change of the leader until their retry, and late ones only if they stay late
     interval: 1m
     input_series:

@@ -62,6 +62,7 @@ class TroubleStory extends Story {
     this.#isAttached = isAttached;
     this.service = new TroubledService(this.cluster.prng.fork());
     this.cluster.database.observe({
+      erased: () => {},
       inserted: (rows) => {
         for (const { key, value } of rows)
           if (key.startsWith(ALARM_ROWS) && value !== "")

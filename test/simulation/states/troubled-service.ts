@@ -1,7 +1,8 @@
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { jsonOf } from "../../../src/portable/message-data.ts";
-import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import type { Machine } from "../world/machine.ts";
 import type { Prng } from "../world/prng.ts";
 
@@ -52,7 +53,7 @@ export class TroubledService {
 
   constructor(private readonly prng: Prng) {}
 
-  runnerAt(host: ServiceHost): KeyStateRunner<null> {
+  runnerAt(host: ServiceHost): KeyStateRunner {
     const entries = Object.entries(ALARM_LIMITS).map(([prefix, limit]) => [
       prefix,
       {
@@ -71,11 +72,15 @@ export class TroubledService {
           }),
       },
     ]);
-    return new KeyStateRunner("keyStates", Object.fromEntries(entries), () => null);
+    return stepRunnerOf({ keyStates: Object.fromEntries(entries) });
   }
 
   async #inThread(host: ServiceHost, work: (pool: Pool) => Promise<void>): Promise<void> {
-    const pool = this.#pools.get(host.machine()) ?? { threads: 0, waiting: [], alarms: new Map() };
+    const pool: Pool = this.#pools.get(host.machine()) ?? {
+      threads: 0,
+      waiting: [],
+      alarms: new Map(),
+    };
     this.#pools.set(host.machine(), pool);
     if (++pool.threads > THREADS) await new Promise<void>((run) => void pool.waiting.push(run));
     await work(pool);

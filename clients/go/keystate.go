@@ -36,7 +36,11 @@ type AnyKeyState interface {
 //
 // T is a struct or a map, which encoding/json converts to an object of at most 64 KiB. Each step decodes it afresh.
 //
-//   - Stored fields that T lacks are kept, except in an element of a list that the step changes. That loss is logged.
+//   - Stored fields that T lacks are kept, and logged once unless there is a Version. An object that the step moves, and an
+//     element of a list that it changes, lose them. That loss is logged.
+//   - A time.Time keeps its instant and offset, but not a zone such as Europe/Berlin. That loss is logged too, as
+//     are a pointer to nil, which comes back nil, and two keys of a map that have the same JSON.
+//   - Two pointers to one value come back as two copies.
 //   - Names must match exactly, unlike in encoding/json. So a new tag that changes a name's case starts a new field.
 //   - In a value of the type any, a number is a float64. An integer from 2^53 on is a json.Number, and stays exact.
 //   - A step fails if the stored state does not fit T, or if the new state would not come back as it is: with NaN, a
@@ -96,7 +100,9 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 	if failure != nil {
 		return nil, failure
 	}
-	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, logger: logger, lostFields: map[string]bool{}}
+	warnings := &fieldWarnings{logger: logger, warned: map[string][]string{}}
+	warnings.warnOfAlterations(what+".Initial", states.codec.Alterations(&k.Initial))
+	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, logger: logger, warnings: warnings}
 	return &stateHandler{
 		handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),
 		version: uint32(k.Version), run: runner.run,

@@ -5,27 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 
 	pb "hedgerow/hedgerowv1"
 	"hedgerow/internal/offline"
 	"hedgerow/internal/statejson"
 )
 
-// Maximum lost fields of one prefix that get a warning. Stored names may be data, so their number has no other limit.
-const maxLostFields = 100
-
 // stepRunner runs the steps of one KeyState. It keeps no state between steps.
 type stepRunner[T any] struct {
 	handlers KeyState[T]
 	// Names the handlers in errors.
-	noun   string
-	states *stateType[T]
-	logger *slog.Logger
-
-	mu sync.Mutex
-	// The lost fields that have had their warning.
-	lostFields map[string]bool
+	noun     string
+	states   *stateType[T]
+	logger   *slog.Logger
+	warnings *fieldWarnings
 }
 
 // run decodes the state, calls the handler, and returns what the node must commit. A panic is an error: the step has
@@ -39,6 +32,9 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	loaded, failure := r.states.load(delivery.Key, delivery.Step.State, "its owner's handler")
 	if failure != nil {
 		return nil, nil, errors.New(failure.Message)
+	}
+	if r.handlers.Version <= 1 {
+		defer r.warnings.warn(unknownFieldWarning, delivery.Key, loaded.Undeclared()...) // after the warning of a loss
 	}
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
@@ -86,29 +82,20 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 // changedState returns nil if the step has not changed the state.
 func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T]) (*string, error) {
 	change, err := loaded.Change()
-	if change == nil {
+	if err != nil {
 		return nil, err
+	}
+	// A change of a time's zone alone leaves the JSON as it is.
+	r.warnings.warnOfAlterations(delivery.Key, r.states.codec.Alterations(loaded.State))
+	if change == nil {
+		return nil, nil
 	}
 	change.Text = r.states.versions.Stamp(change.Text)
 	if err := checkStateSize(change.Text); err != nil {
 		return nil, err
 	}
-	for _, field := range change.Lost {
-		if r.isFirstLoss(field) {
-			r.logger.Warn("a step has dropped a stored field that the state's type lacks: add the field to the type", "key", delivery.Key, "field", field)
-		}
-	}
+	r.warnings.warn(lostFieldWarning, delivery.Key, change.Lost...)
 	return &change.Text, nil
-}
-
-func (r *stepRunner[T]) isFirstLoss(field string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.lostFields[field] || len(r.lostFields) == maxLostFields {
-		return false
-	}
-	r.lostFields[field] = true
-	return true
 }
 
 func init() { offline.Prepare = prepareOffline }

@@ -12,10 +12,7 @@ const storedFix = "put a valid state, or delete the key"
 // that the types lack: encoding/json would take a name that differs only in case. It fails where the decoder would lose
 // data in silence.
 func (n *node) bind(t reflect.Type) (known string, found *misfit) {
-	n.typ = t
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
+	n.typ, t = t, withoutPointers(t)
 	switch kind := t.Kind(); {
 	case convertsItself(t):
 	case kind == reflect.Struct && n.isObject():

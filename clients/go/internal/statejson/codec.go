@@ -22,8 +22,9 @@ const maxDecodedDepth = 10_000
 
 // Codec converts the states of one type. It is safe for concurrent use.
 type Codec[T any] struct {
-	traits  traits
-	initial string
+	traits   traits
+	suspects suspectTypes
+	initial  string
 	// The members of the initial state that a stored state gets if it lacks them. None for a map, whose deleted entries
 	// must not come back.
 	defaults []*node
@@ -56,7 +57,7 @@ func New[T any](initial T) (*Codec[T], error) {
 		text = c.withExplicitFields(text, reflect.ValueOf(&initial).Elem())
 		c.defaults = parse(text).members
 	}
-	c.initial = text
+	c.initial, c.suspects = text, suspectTypesOf(t)
 	return c, c.checkDecodes(text)
 }
 

@@ -53,6 +53,14 @@ func (c *Codec[T]) loadKnown(text string) (Loaded[T], error) {
 	return Loaded[T]{State: state, codec: c, before: before}, err
 }
 
+// Undeclared returns the paths of the stored fields that the type lacks, in the form of [Change.Lost].
+func (l Loaded[T]) Undeclared() []string {
+	if l.stored == nil {
+		return nil
+	}
+	return appendUndeclared(nil, l.stored, "")
+}
+
 // Change is the result of a step that has changed its state.
 type Change struct {
 	// The JSON to store.
@@ -83,7 +91,7 @@ func (l Loaded[T]) Change() (*Change, error) {
 		m.noteLost(l.stored, before, "")
 		merged = after
 	}
-	return &Change{Text: merged, Lost: m.lost}, nil
+	return &Change{Text: merged, Lost: m.lost()}, nil
 }
 
 // loadsAs reports whether a text gives the next step the same state as the type's own encoding does.

@@ -7,11 +7,7 @@ import (
 
 // merger applies a step's changes to the stored JSON, so all else stays as it is. Its methods take three forms of one
 // value: the stored one, and the type's encodings before and after the step.
-type merger struct {
-	// Paths of the stored fields that the result lacks, although the step could not see them. A list's elements and a
-	// map's entries are "*".
-	lost []string
-}
+type merger struct{ losses }
 
 // merge takes a nil before if the encoding has omitted the value.
 func (m *merger) merge(stored, before, after *node, path string) string {
@@ -19,10 +15,13 @@ func (m *merger) merge(stored, before, after *node, path string) string {
 	case before != nil && before.text == after.text:
 		return stored.text
 	case stored.isObject() && after.isObject():
+		m.changed = append(m.changed, after.text)
 		return m.mergeObjects(stored, before, after, path)
 	case stored.isList() && before.isList() && after.isList() && len(stored.elements) <= len(before.elements):
 		return m.mergeLists(stored.elements, before.elements, after.elements, joinPath(path, "*"))
 	}
+	m.noteRemoved(stored, before, path)
+	m.noteAdded(after)
 	return after.text
 }
 
@@ -34,6 +33,7 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 		if old := stored.member(member.name); old != nil {
 			members = append(members, old.withText(m.merge(old, before.member(member.name), member, stored.pathOf(old, path))))
 		} else {
+			m.noteAdded(member)
 			members = append(members, member.withText(member.text))
 		}
 	}
@@ -48,6 +48,8 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 			if rest := m.mergeObjects(old, seen, &node{}, stored.pathOf(old, path)); rest != "{}" {
 				members = append(members, old.withText(rest))
 			}
+		default:
+			m.noteRemoved(old, seen, stored.pathOf(old, path))
 		}
 	}
 	return objectOf(members)
@@ -71,13 +73,18 @@ func (m *merger) mergeLists(stored, before, after []*node, path string) string {
 		elements[i] = element.text
 		if origin := origins[i]; origin >= 0 && origin < len(stored) && (element.isObject() || element.isList()) {
 			elements[i], isKept[origin] = stored[origin].text, true
+		} else if origin < 0 {
+			m.noteAdded(element)
 		}
 	}
 	hasNew := slices.Contains(origins, -1)
 	for i := range stored {
-		// Otherwise the step has certainly removed the element.
-		if !isKept[i] && hasNew {
+		switch {
+		case isKept[i]:
+		case hasNew: // the step may have changed the element
 			m.noteLost(stored[i], before[i], path)
+		default:
+			m.noteRemoved(stored[i], before[i], path)
 		}
 	}
 	return listOf(elements)
@@ -148,29 +155,4 @@ func forgetAmbiguous(origins []int, stored, before, after []*node) {
 			origins[i] = -1
 		}
 	}
-}
-
-// noteLost notes all fields of a stored value that its type lacks.
-func (m *merger) noteLost(stored, before *node, path string) {
-	for _, member := range stored.members {
-		memberPath := stored.pathOf(member, path)
-		if seen := before.member(member.name); seen != nil || member.typ != nil {
-			m.noteLost(member, seen, memberPath)
-		} else if !slices.Contains(m.lost, memberPath) {
-			m.lost = append(m.lost, memberPath)
-		}
-	}
-	for i, element := range stored.elements {
-		if before != nil && i < len(before.elements) {
-			m.noteLost(element, before.elements[i], joinPath(path, "*"))
-		}
-	}
-}
-
-// pathOf returns the path of a member, from that of its object. The keys of a map are data, and stay out of the log.
-func (n *node) pathOf(member *node, path string) string {
-	if n.isMap() {
-		return joinPath(path, "*")
-	}
-	return joinPath(path, member.name)
 }

@@ -114,11 +114,14 @@ func (n *node) isList() bool { return n != nil && n.text[0] == '[' }
 
 // isMap reports whether bind has found a Go map for the value.
 func (n *node) isMap() bool {
-	t := n.typ
-	for t != nil && t.Kind() == reflect.Pointer {
+	return n.typ != nil && withoutPointers(n.typ).Kind() == reflect.Map
+}
+
+func withoutPointers(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	return t != nil && t.Kind() == reflect.Map
+	return t
 }
 
 // withText returns the member's JSON with another value.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"time"
 )
 
 var (
@@ -50,7 +49,7 @@ type traits struct {
 
 // inspect adds the traits of t. It returns the first field that JSON can never store.
 func (r *traits) inspect(t reflect.Type, seen map[reflect.Type]bool) *misfit {
-	if seen[t] || t == reflect.TypeFor[time.Time]() {
+	if seen[t] || t == timeType {
 		return nil
 	}
 	seen[t] = true

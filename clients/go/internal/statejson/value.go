@@ -136,11 +136,12 @@ func (n *node) findRefusedNull() *misfit {
 }
 
 // takesNull reports whether null is the JSON of a type's zero value.
-func takesNull(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Interface, reflect.Map, reflect.Slice:
-		return true
+func takesNull(t reflect.Type) (isNull bool) {
+	if !convertsItself(t) {
+		kind := t.Kind()
+		return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Map || kind == reflect.Slice
 	}
+	defer func() { _ = recover() }() // a method of the user's may refuse the zero value, which is then not null
 	text, _ := encode(reflect.New(t).Interface())
 	return text == "null"
 }

@@ -1,0 +1,161 @@
+package statejson
+
+import (
+	"encoding"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+var timeType = reflect.TypeFor[time.Time]()
+
+// Alteration is a value that JSON stores, but would restore as a slightly different one.
+type Alteration struct {
+	// Such as "holds.*.until". A list's elements and a map's entries are "*".
+	Path string
+	// The problem and its fix.
+	Warning string
+}
+
+const (
+	lostZone    = "a time in a state loses its zone, and the next step sees a fixed offset: store it in UTC, and the zone's name in a field of its own"
+	lostPointer = "a pointer to nil in a state is a nil pointer in the next step: point to an empty value, or drop the pointer"
+	lostEntry   = "two keys of a map in a state have the same JSON, and the next step sees only one: use a string or an integer as the key"
+)
+
+// Alterations returns each alteration of a state once. Encode must have accepted the state.
+func (c *Codec[T]) Alterations(state *T) []Alteration {
+	if len(c.suspects) == 0 {
+		return nil
+	}
+	return c.suspects.appendAlterations(nil, reflect.ValueOf(state).Elem(), make([]string, 0, 8))
+}
+
+// suspectTypes has the types in a state that can hold an alteration. The search skips all other values, which are most.
+type suspectTypes map[reflect.Type]bool
+
+func suspectTypesOf(state reflect.Type) suspectTypes {
+	holders, queue := map[reflect.Type][]reflect.Type{}, []reflect.Type{}
+	var collect func(t reflect.Type)
+	collect = func(t reflect.Type) {
+		if mayBeAltered(t) {
+			queue = append(queue, t)
+		}
+		for _, part := range partsOf(t) {
+			if holders[part] = append(holders[part], t); len(holders[part]) == 1 {
+				collect(part)
+			}
+		}
+	}
+	collect(state)
+	s := suspectTypes{}
+	for ; len(queue) > 0; queue = queue[1:] {
+		if t := queue[0]; !s[t] {
+			s[t], queue = true, append(queue, holders[t]...)
+		}
+	}
+	return s
+}
+
+// partsOf returns the types of the values that the JSON of a type consists of.
+func partsOf(t reflect.Type) (parts []reflect.Type) {
+	if convertsItself(t) {
+		if embedded, found := embeddedEncoder(t); found {
+			return []reflect.Type{embedded.Type}
+		}
+		return nil
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return []reflect.Type{t.Elem()}
+	case reflect.Map:
+		return []reflect.Type{t.Key(), t.Elem()}
+	case reflect.Struct:
+		for _, f := range fieldsOf(t).stored {
+			parts = append(parts, f.typ)
+		}
+	}
+	return parts
+}
+
+// appendAlterations searches a value without cycles. names leads from the state to the value.
+func (s suspectTypes) appendAlterations(found []Alteration, v reflect.Value, names []string) []Alteration {
+	if !v.IsValid() || !s[v.Type()] {
+		return found
+	}
+	if warning := alterationOf(v); warning != "" {
+		if alteration := (Alteration{strings.Join(names, "."), warning}); !slices.Contains(found, alteration) {
+			found = append(found, alteration)
+		}
+	}
+	switch t := v.Type(); {
+	case t == timeType:
+	case t.Kind() == reflect.Pointer:
+		return s.appendAlterations(found, v.Elem(), names)
+	case convertsItself(t):
+		// A method of its own may store more than that of the embedded value.
+		if embedded, embeds := embeddedEncoder(t); embeds && haveSameEncoding(v, v.FieldByIndex(embedded.Index)) {
+			return s.appendAlterations(found, v.FieldByIndex(embedded.Index), names)
+		}
+	case t.Kind() == reflect.Struct:
+		for _, f := range fieldsOf(t).stored {
+			found = s.appendAlterations(found, f.in(v), append(names, f.name))
+		}
+	default:
+		names = append(names, "*")
+		for key, element := range v.Seq2() {
+			found = s.appendAlterations(s.appendAlterations(found, key, names), element, names)
+		}
+	}
+	return found
+}
+
+// mayBeAltered reports whether alterationOf can find a value of this type.
+func mayBeAltered(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer:
+		return takesNull(t.Elem())
+	case reflect.Map:
+		return !convertsItself(t) && hasEncoder(t.Key())
+	}
+	return t == timeType
+}
+
+// alterationOf returns the warning for the value itself, without its parts, or "".
+func alterationOf(v reflect.Value) string {
+	switch {
+	case !v.CanInterface():
+	case v.Type() == timeType && losesZone(v.Interface().(time.Time)):
+		return lostZone
+	case v.Kind() == reflect.Pointer && !v.IsNil() && v.Elem().IsZero() && mayBeAltered(v.Type()):
+		return lostPointer
+	case v.Kind() == reflect.Map && mayBeAltered(v.Type()) && hasKeysOfOneText(v):
+		return lostEntry
+	}
+	return ""
+}
+
+// losesZone reports whether a time's zone has rules, or an offset with seconds. RFC 3339 has only hours and minutes. The
+// decoder restores the zone Local.
+func losesZone(t time.Time) bool {
+	if _, offset := t.Zone(); offset%60 != 0 {
+		return true
+	}
+	start, end := t.ZoneBounds()
+	return t.Location() != time.Local && !(start.IsZero() && end.IsZero())
+}
+
+// hasKeysOfOneText finds keys such as one instant in UTC and in a zone without an offset.
+func hasKeysOfOneText(v reflect.Value) bool {
+	texts := map[string]bool{}
+	for key := range v.Seq() {
+		marshaler, hasText := key.Interface().(encoding.TextMarshaler)
+		if !hasText || key.Kind() == reflect.String || key.Kind() == reflect.Pointer && key.IsNil() {
+			return false // encoding/json does not call the method
+		}
+		text, _ := marshaler.MarshalText() // Encode has succeeded
+		texts[string(text)] = true
+	}
+	return len(texts) < v.Len()
+}

@@ -1,0 +1,91 @@
+package statejson
+
+import (
+	"reflect"
+	"slices"
+)
+
+// losses has the paths of the stored fields that a merge drops, although the step could not see them. A list's elements and
+// a map's entries are "*".
+type losses struct {
+	certain []string
+	// The fields of the values that the step has removed. They are lost if it has only moved such a value.
+	ofRemoved []string
+	// Whether the step has added an object, which may be a removed one.
+	hasAdded bool
+	// The encodings of the removed values, and of the changed objects after the step.
+	removed, changed []string
+}
+
+// lost returns the paths that need a warning.
+func (l *losses) lost() []string {
+	wasRemoved := func(text string) bool { return slices.Contains(l.removed, text) }
+	if len(l.ofRemoved) > 0 && (l.hasAdded || slices.ContainsFunc(l.changed, wasRemoved)) {
+		return slices.Concat(l.certain, l.ofRemoved)
+	}
+	return l.certain
+}
+
+func (l *losses) noteLost(stored, before *node, path string) {
+	l.certain = appendUnseen(l.certain, stored, before, path)
+}
+
+func (l *losses) noteRemoved(stored, before *node, path string) {
+	if before != nil && stored.text != before.text {
+		l.ofRemoved, l.removed = appendUnseen(l.ofRemoved, stored, before, path), append(l.removed, before.text)
+	}
+}
+
+func (l *losses) noteAdded(value *node) { l.hasAdded = l.hasAdded || value.hasMembers() }
+
+// hasMembers reports whether a value is an object with members, or a list that has one at any depth.
+func (n *node) hasMembers() bool {
+	return len(n.members) > 0 || slices.ContainsFunc(n.elements, (*node).hasMembers)
+}
+
+// appendUnseen appends all fields of a stored value that neither its type nor its encoding before the step has.
+func appendUnseen(paths []string, stored, before *node, path string) []string {
+	for _, member := range stored.members {
+		memberPath := stored.pathOf(member, path)
+		if seen := before.member(member.name); seen != nil || member.typ != nil {
+			paths = appendUnseen(paths, member, seen, memberPath)
+		} else if !slices.Contains(paths, memberPath) {
+			paths = append(paths, memberPath)
+		}
+	}
+	for i, element := range stored.elements {
+		if before != nil && i < len(before.elements) {
+			paths = appendUnseen(paths, element, before.elements[i], joinPath(path, "*"))
+		}
+	}
+	return paths
+}
+
+// appendUndeclared follows bind, and appends the fields that a struct lacks. A type that converts itself may read any field.
+func appendUndeclared(paths []string, stored *node, path string) []string {
+	if len(stored.members)+len(stored.elements) == 0 || stored.typ == nil {
+		return paths
+	}
+	if t := withoutPointers(stored.typ); t.Kind() == reflect.Interface || convertsItself(t) {
+		return paths
+	}
+	for _, member := range stored.members {
+		if memberPath := stored.pathOf(member, path); member.typ != nil {
+			paths = appendUndeclared(paths, member, memberPath)
+		} else if !slices.Contains(paths, memberPath) {
+			paths = append(paths, memberPath)
+		}
+	}
+	for _, element := range stored.elements {
+		paths = appendUndeclared(paths, element, joinPath(path, "*"))
+	}
+	return paths
+}
+
+// pathOf returns the path of a member, from that of its object. The keys of a map are data, and stay out of the log.
+func (n *node) pathOf(member *node, path string) string {
+	if n.isMap() {
+		return joinPath(path, "*")
+	}
+	return joinPath(path, member.name)
+}

@@ -1,0 +1,146 @@
+// Warnings of a state that the next step will not see as this step has left it.
+
+package hedgerow_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"hedgerow"
+	"hedgerow/hedgerowtest"
+)
+
+var berlin = must(time.LoadLocation("Europe/Berlin"))
+
+// recordDefaultLog has the lines of offline keys. The test must not be parallel.
+func recordDefaultLog(t *testing.T) *logRecorder {
+	logged, before := &logRecorder{}, slog.Default()
+	slog.SetDefault(logged.config().Logger)
+	t.Cleanup(func() { slog.SetDefault(before) })
+	return logged
+}
+
+// stepping returns handlers whose messages apply a change.
+func stepping[T any](change func(*T)) hedgerow.KeyState[T] {
+	return hedgerow.KeyState[T]{OnMessage: func(_ context.Context, state *T, _ []byte, _ *hedgerow.Step) ([]byte, error) {
+		change(state)
+		return nil, nil
+	}}
+}
+
+// logOfTwoSteps returns the log of two steps of one key. An empty stored text is no state.
+func logOfTwoSteps[T any](t *testing.T, handlers hedgerow.KeyState[T], stored string) *logRecorder {
+	logged := recordDefaultLog(t)
+	var options []hedgerowtest.OfflineOption
+	if stored != "" {
+		options = append(options, hedgerowtest.State(json.RawMessage(stored)))
+	}
+	key := hedgerowtest.NewOfflineKey(t, handlers, options...)
+	must(key.Send(nil))
+	must(key.Send(nil))
+	return logged
+}
+
+func TestTimeThatLosesItsZoneGetsOneWarning(t *testing.T) {
+	type Embedded struct{ time.Time }
+	type state struct {
+		At       time.Time
+		ByName   map[string][]*time.Time
+		ByTime   map[time.Time]int
+		Embedded Embedded
+	}
+	summer := time.Date(2027, 7, 1, 9, 0, 0, 0, berlin)
+	for _, each := range []struct {
+		field, stored string
+		change        func(*state)
+	}{
+		{"At", "", func(s *state) { s.At = summer }},
+		// The JSON does not change, or has no offset.
+		{"At", `{"At":"2027-07-01T09:00:00+02:00"}`, func(s *state) { s.At = summer }},
+		{"At", "", func(s *state) { s.At = time.Date(2027, 1, 1, 0, 0, 0, 0, must(time.LoadLocation("Europe/London"))) }},
+		// The JSON drops the seconds of the offset, and so has another instant.
+		{"At", "", func(s *state) { s.At = summer.In(time.FixedZone("", 3601)) }},
+		{"ByName.*.*", "", func(s *state) { s.ByName = map[string][]*time.Time{"secret": {nil, &summer}} }},
+		{"ByTime.*", "", func(s *state) { s.ByTime = map[time.Time]int{summer: 1} }},
+		{"Embedded", "", func(s *state) { s.Embedded.Time = summer }},
+	} {
+		logged := logOfTwoSteps(t, stepping(each.change), each.stored)
+		expect(t, []int{logged.count("loses its zone"), logged.count("field=" + each.field + "\n"), logged.count("secret")}, "[1 1 0]")
+	}
+	inInitial := stepping(func(*state) {})
+	inInitial.Initial.At = summer
+	expect(t, logOfTwoSteps(t, inInitial, "").count("loses its zone"), 1)
+
+	for _, kept := range []time.Time{summer.UTC(), time.Now(), summer.In(time.FixedZone("CEST", 7200)), {}} {
+		expect(t, logOfTwoSteps(t, stepping(func(s *state) { s.At = kept }), "").count("\n"), 0)
+	}
+}
+
+func TestLostPointerOrEntryGetsOneWarning(t *testing.T) {
+	type state struct {
+		Seats  *[]int
+		ByTime map[time.Time]int
+	}
+	logged := logOfTwoSteps(t, stepping(func(s *state) {
+		s.Seats, s.ByTime = new([]int), map[time.Time]int{noon: 1, noon.In(time.FixedZone("", 0)): 2}
+	}), "")
+	expect(t, []int{logged.count("\n"), logged.count("pointer to nil"), logged.count("two keys of a map")}, "[2 1 1]")
+	logged = logOfTwoSteps(t, stepping(func(s *state) { s.Seats, s.ByTime = &[]int{}, map[time.Time]int{noon: 1, {}: 2} }), "")
+	expect(t, logged.count("\n"), 0)
+}
+
+func TestUnknownFieldGetsOneWarningWithoutAVersion(t *testing.T) {
+	type state struct {
+		Takings int
+		Holds   map[string]struct{ Seat int }
+		Loose   map[string]any
+		Own     renamed
+	}
+	const fields = `"revenue":500,"Holds":{"secret":{"by":"secret"},"b":{"by":1}},"Loose":{"a":{"b":1}},"Own":{"old":1}}`
+	handlers := stepping(func(*state) {})
+	logged := logOfTwoSteps(t, handlers, `{"__hedgerow_version":1,`+fields)
+	expect(t, []int{logged.count("\n"), logged.count("Version and Migrate"), logged.count("field=revenue"), logged.count("field=Holds.*.by")}, "[2 2 1 1]")
+	expect(t, logged.count("secret"), 0)
+
+	handlers.Version, handlers.Migrate = 2, shows.Migrate
+	expect(t, logOfTwoSteps(t, handlers, `{"__hedgerow_version":2,`+fields).count("\n"), 0)
+}
+
+func TestWarningsOfOnePrefixAreBounded(t *testing.T) {
+	fields := map[string]int{}
+	for i := range 300 {
+		fields[fmt.Sprint("f", i)] = i
+	}
+	expect(t, logOfTwoSteps(t, stepping(func(*struct{}) {}), string(must(json.Marshal(fields)))).count("\n"), 100)
+}
+
+func TestMovedObjectThatLosesAFieldGetsAWarning(t *testing.T) {
+	type hold struct{ Seat int }
+	type state struct {
+		Held, Sold   map[string]hold
+		Queue, Done  []hold
+		Leader, Last *hold
+	}
+	const stored = `{"Held":{"a":{"Seat":1,"x":1}},"Sold":{},"Queue":[{"Seat":2,"x":1}],"Done":null,"Leader":{"Seat":3,"x":1},"Last":{"Seat":4}}`
+	for _, each := range []struct {
+		lost   string
+		change func(*state)
+	}{
+		{"Held.*.x", func(s *state) { s.Sold["a"] = hold{9}; delete(s.Held, "a") }},
+		{"Held.*.x", func(s *state) { s.Held = map[string]hold{"b": {1}} }},
+		{"Queue.*.x", func(s *state) { s.Queue, s.Done = []hold{}, []hold{{2}} }},
+		{"Queue.*.x", func(s *state) { s.Queue, s.Sold["a"] = nil, hold{2} }},
+		{"Leader.x", func(s *state) { s.Leader, s.Last = nil, &hold{3} }},
+		// A removal is no loss.
+		{"", func(s *state) { s.Held, s.Queue, s.Leader, s.Last.Seat = nil, []hold{}, nil, 5 }},
+	} {
+		logged := logOfTwoSteps(t, stepping(each.change), stored)
+		warning := "has dropped a stored field that the state's type lacks: add the field to the type\" key=offline field=" + each.lost
+		expect(t, []any{each.lost, logged.count(warning)}, []any{each.lost, min(1, len(each.lost))})
+	}
+}

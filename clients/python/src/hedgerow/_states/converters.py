@@ -15,6 +15,8 @@ SCALARS = frozenset({NoneType, bool, int, float, str})
 EXACT_INTEGERS = 2**53
 """A float has each integer below this number exactly."""
 _TEXT = frozenset({str})
+_TO_BASE_CLASS: dict[type, Callable[[Any], object]] = {str: str.__str__, int: int.__int__, float: float.__float__}
+"""For a value of a subclass, such as a StrEnum. `str(value)` may give another text than JSON has."""
 _MIN_FLAT_ITEMS = 8
 """For fewer items, the checks of `decode_flat` and `encode_flat` cost more than they save."""
 
@@ -102,9 +104,10 @@ class ScalarConverter(Converter):
 
     def encode(self, value: Any, encoding: Encoding) -> Any:
         tree = self._convert(value)
-        if type(tree) not in SCALARS:  # a subclass, such as a StrEnum
-            encoding.may_differ = True
-        return tree
+        if type(tree) in SCALARS:
+            return tree
+        encoding.may_differ = True
+        return _TO_BASE_CLASS[self._kind](tree)
 
     def _convert(self, value: Any) -> Any:
         kind = self._kind

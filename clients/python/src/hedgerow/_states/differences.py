@@ -3,10 +3,12 @@
 import dataclasses
 from collections import deque
 from collections.abc import Iterable, Iterator
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from functools import cached_property
+from itertools import chain
 from typing import Any, Literal, NamedTuple
 
+from .bulk_comparison import are_surely_same, has_zone
 from .converters import SCALARS, Converter, Decoding, Encoding, is_model
 from .json_text import Path
 
@@ -42,7 +44,9 @@ def differences_after(converter: Converter, value: object, tree: object, encodin
     if not encoding.may_differ:
         return ()
     copy = encoding.copies.get(id(value), _MISSING)
-    return differences(value, converter.decode(tree, Decoding()) if copy is _MISSING else copy)
+    if copy is _MISSING:
+        copy = converter.decode(tree, Decoding())
+    return () if are_surely_same([value], [copy]) else differences(value, copy)
 
 
 def differences(value: Any, copy: Any, path: Path = (), field: object = None) -> Iterator[Difference]:
@@ -60,13 +64,8 @@ def differences(value: Any, copy: Any, path: Path = (), field: object = None) ->
                 yield from differences(part, copied, (*path, name), field)
     elif value != copy:
         yield Difference("value", path, field)
-    elif not isinstance(copy, kind) and {kind, type(copy)} != {int, float}:
+    elif not _is_same_class(value, copy):
         yield Difference("type", path, field)
-
-
-def has_zone(time: datetime) -> bool:
-    """Whether the time's offset depends on its date."""
-    return time.tzinfo is not None and time.tzinfo.utcoffset(None) is None
 
 
 def _difference_of_times(time: datetime, copy: datetime) -> Kind | None:
@@ -76,7 +75,13 @@ def _difference_of_times(time: datetime, copy: datetime) -> Kind | None:
         return "zone"
     if time.tzinfo is None and time.fold != copy.fold:
         return "fold"
-    return None if isinstance(copy, type(time)) else "type"
+    return None if _is_same_class(time, copy) else "type"
+
+
+def _is_same_class(value: object, copy: object) -> bool:
+    """As in JSON, 1 and 1.0 are one number. The classes of a fake clock, such as freezegun's, accept real times."""
+    kinds = {type(value), type(copy)}
+    return len(kinds) == 1 or kinds == {int, float} or (isinstance(value, date) and isinstance(copy, type(value)))
 
 
 def _comparable(value: object) -> object:
@@ -92,7 +97,7 @@ def _paired_parts(value: Any, copy: Any) -> Iterable[tuple[object, object, objec
     are_dicts = isinstance(value, dict) and isinstance(copy, dict)
     if not (are_dicts or (isinstance(value, set | frozenset) and isinstance(copy, set | frozenset))):
         return None
-    if are_dicts and {str}.issuperset(map(type, value)) and list(value) == list(copy):
+    if are_dicts and {str}.issuperset(map(type, chain(value, copy))) and list(value) == list(copy):
         return zip(value, value.values(), copy.values(), strict=True)
     keys, copied = ({_comparable(key): key for key in each} for each in (value, copy))
     if keys.keys() != copied.keys():
@@ -114,8 +119,15 @@ def _differences_of_records(record: Any, copy: Any, path: Path) -> Iterator[Diff
             yield from differences(part, other, (*path, name), name)
         elif isinstance(getattr(kind, name, None), cached_property):
             continue
-        elif other is _MISSING or (isinstance(part, _DATA) and part != other):
+        elif other is _MISSING or _is_other_data(part, other):
             yield Difference("attribute", (*path, name), name)
+
+
+def _is_other_data(attribute: object, copy: object) -> bool:
+    try:
+        return isinstance(attribute, _DATA) and attribute != copy
+    except (ValueError, RecursionError):  # it cannot be compared, as a list of numpy's arrays
+        return False
 
 
 def _attributes_of(record: Any) -> dict[str, object]:

@@ -6,7 +6,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from typing import Self
 from zoneinfo import ZoneInfo
 
-from ._actors.handles import Actor, AsyncActorHandle
+from ._actors.decorators import Actor
+from ._actors.handles import AsyncActorHandle
 from ._arguments import (
     Seconds,
     bytes_of,

@@ -10,7 +10,8 @@ from functools import partial
 from typing import Any, Generic, Self, TypeVar, cast
 from zoneinfo import ZoneInfo
 
-from ._actors.handles import Actor, ActorHandle
+from ._actors.decorators import Actor
+from ._actors.handles import ActorHandle
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
 from ._claims.claims import DEFAULT_LEASE

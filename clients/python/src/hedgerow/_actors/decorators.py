@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Coroutine
-from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeVar, overload
+from collections.abc import Awaitable, Callable
+from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeAlias, TypeVar, overload
 
 from .._arguments import Seconds, check_text
 from .._states.step import Step
@@ -15,48 +15,52 @@ Actor = TypeVar("Actor")
 Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
 _Actor_contra = TypeVar("_Actor_contra", contravariant=True)
-_Result_co = TypeVar("_Result_co", covariant=True)
 _Returned_co = TypeVar("_Returned_co", covariant=True)
 
 
-class Method(Protocol[_Actor_contra, Arguments, _Result_co, _Returned_co]):
+class Method(Protocol[_Actor_contra, Arguments, _Returned_co]):
     """The type of a function with `@hedgerow.method`. At run time it is that function.
 
-    Its parameters are the actor's class, the arguments after the step, a sender's result, and what the function itself
-    returns: the result or its coroutine.
+    Its parameters are the actor's class, the arguments after the step, and the result or its coroutine.
     """
 
-    def _sender_result(self) -> _Result_co:
-        """Exists only for type checkers, which thus refuse a function without the decorator."""
-
+    @overload
+    def _sender_result(self: Method[Any, ..., Awaitable[Result]]) -> Result: ...
+    @overload
+    def _sender_result(self) -> _Returned_co: ...
     def __call__(
         self, actor: _Actor_contra, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> _Returned_co: ...
     @overload
     def __get__(self, actor: None, owner: type, /) -> Self: ...
     @overload
-    def __get__(self, actor: object, owner: type, /) -> Callable[Concatenate[Step[Any], Arguments], _Returned_co]: ...
+    def __get__(
+        self, actor: _Actor_contra, owner: type, /
+    ) -> Callable[Concatenate[Step[Any], Arguments], _Returned_co]: ...
+
+
+class CalledMethod(Protocol[_Actor_contra, Arguments, _Returned_co]):
+    """A `Method` for a sender, who gets the same result from a plain and from an async function.
+
+    `_sender_result` exists only for type checkers. By it they also refuse a function without the decorator. Overloads
+    of `call` would lose the result's type as soon as a signature has `Any`.
+    """
+
+    def _sender_result(self) -> _Returned_co: ...
+    def __call__(
+        self, actor: _Actor_contra, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+    ) -> object: ...
+
+
+_Function: TypeAlias = Callable[Concatenate[Actor, Step[Any], Arguments], Result]
 
 
 class _MethodDecorator(Protocol):
-    @overload
-    def __call__(
-        self, function: Callable[Concatenate[Actor, Step[Any], Arguments], Coroutine[Any, Any, Result]], /
-    ) -> Method[Actor, Arguments, Result, Coroutine[Any, Any, Result]]: ...
-    @overload
-    def __call__(
-        self, function: Callable[Concatenate[Actor, Step[Any], Arguments], Result], /
-    ) -> Method[Actor, Arguments, Result, Result]: ...
+    def __call__(self, function: _Function[Actor, Arguments, Result], /) -> Method[Actor, Arguments, Result]: ...
 
 
 @overload
-def method(
-    function: Callable[Concatenate[Actor, Step[Any], Arguments], Coroutine[Any, Any, Result]], /
-) -> Method[Actor, Arguments, Result, Coroutine[Any, Any, Result]]: ...
-@overload
-def method(
-    function: Callable[Concatenate[Actor, Step[Any], Arguments], Result], /
-) -> Method[Actor, Arguments, Result, Result]: ...
+def method(function: _Function[Actor, Arguments, Result], /) -> Method[Actor, Arguments, Result]: ...
 @overload
 def method(*, name: str) -> _MethodDecorator: ...
 def method(function: object = None, /, *, name: str | None = None) -> object:

@@ -6,21 +6,19 @@ import asyncio
 import threading
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, cast
 
 from .._arguments import Seconds, seconds_of
 from .._types import Entry
 from .._watches.async_watch import AsyncWatch
 from .declaration import declaration_of
-from .decorators import Arguments, Method, Result
+from .decorators import Actor, Arguments, CalledMethod, Result
 from .dispatch import translating_refusals
 from .state_watch import StateWatch
 
 if TYPE_CHECKING:
     from .._async_cluster import AsyncCluster
     from .._cluster import Cluster, Watch
-
-Actor = TypeVar("Actor")
 
 
 class _Handle(Generic[Actor]):
@@ -54,7 +52,7 @@ class ActorHandle(_Handle[Actor]):
         self._start_watch = start_watch
 
     def call(
-        self, method: Method[Actor, Arguments, Result, Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+        self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Runs a method on the key's owner, at most once. Returns its result after the state is stored.
 
@@ -100,7 +98,7 @@ class AsyncActorHandle(_Handle[Actor]):
         self._cluster = cluster
 
     async def call(
-        self, method: Method[Actor, Arguments, Result, Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+        self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Runs a method on the key's owner, at most once. Returns its result after the state is stored.
 

@@ -12,7 +12,7 @@ from .._errors import HandlerFailedError
 from .._log import logger
 from .._states.offline_key import OfflineKey
 from .declaration import declaration_of
-from .decorators import Actor, Arguments, Method, Result
+from .decorators import Actor, Arguments, CalledMethod, Result
 from .dispatch import translating_refusals
 
 _MAX_ADVANCE = 100 * 365 * 86_400
@@ -91,7 +91,7 @@ class OfflineActor(Generic[Actor]):
         self.time += timedelta(seconds=seconds_of("delay", delay, 0, _MAX_ADVANCE))
 
     def call(
-        self, method: Method[Actor, Arguments, Result, Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+        self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Runs a method, and stores its changes. As on a node, one attempt of a due alarm runs first.
 
@@ -112,7 +112,7 @@ class OfflineActor(Generic[Actor]):
             return cast(Result, declared.decode_result(self.key, self._offline.send(message)))
 
     async def call_async(
-        self, method: Method[Actor, Arguments, Result, Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+        self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """The same as `call`, on the running event loop.
 

@@ -7,6 +7,7 @@ from unittest.mock import patch
 
 from nodes import LEASE, LONG, PERMIT_LEASE_FLAGS, Node, connect, raises
 from recording_proxy import recording_proxy
+from shop import Show, Till
 
 import hedgerow
 
@@ -82,3 +83,20 @@ def test_concurrent_calls_go_singly_after_one_refused_batch_of_each_kind(tmp_pat
     ):
         asyncio.run(main(proxy.url))
         assert [batch.method for batch in proxy.batches] == ["BatchWrites", "BatchClaims", "BatchReads"]
+
+
+def test_a_node_without_versions_runs_actors_and_alarms_at_a_time_but_refuses_a_version(tmp_path: Path) -> None:
+    flags = ("--attach", "--shards", "7", "--state-prefix", "shows/", "--state-prefix", "tills/", "--lease", "60s")
+    with Node(tmp_path, *flags, binary=Path(os.environ["TEST_RELEASED_BINARY"])) as node:
+        with hedgerow.attach(node.url, actors=[Show], timeout=LONG) as owner:
+            hold = owner.actor(Show, "7").call(Show.reserve, "A4", 0.5)
+            released = next(state for state in owner.actor(Show, "7").watch() if state.released_at)
+            assert released.holds == {}
+            assert released.released_at is not None
+            assert released.released_at >= hold.until
+
+        async def attach() -> None:
+            await hedgerow.attach_async(node.url, actors=[Till], timeout=LONG)
+
+        with raises("not_supported", "before 0.7.0, which checks no versions of states: update the node"):
+            asyncio.run(attach())

@@ -4,7 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atEnd } from "../../../kit/at-end.ts";
 import { PYTHON_TOOL } from "../../../kit/python.ts";
-import { RELEASE_104A0BD9, RELEASES_WITHOUT_BATCHES, type Release } from "../../../kit/released.ts";
+import {
+  RELEASE_104A0BD9,
+  RELEASE_DD91C41B,
+  RELEASES_WITHOUT_BATCHES,
+  type Release,
+} from "../../../kit/released.ts";
 
 /** Runs the test of released_node.py whose name contains `part`. */
 async function expectPytestToPass(release: Release, part: string): Promise<void> {
@@ -20,6 +25,10 @@ async function expectPytestToPass(release: Release, part: string): Promise<void>
 
 test("at a node of 104a0bd9 the Python client has that node's calls, and the others fail with not_supported", async () => {
   await expectPytestToPass(RELEASE_104A0BD9, "not_supported");
+}, 180_000);
+
+test("at a node of dd91c41b the Python client runs actors, and refuses one with a version", async () => {
+  await expectPytestToPass(RELEASE_DD91C41B, "refuses_a_version");
 }, 180_000);
 
 for (const release of RELEASES_WITHOUT_BATCHES) {

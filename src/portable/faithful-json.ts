@@ -9,7 +9,7 @@ const MANY_DIGITS = /\d{16}/;
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 const PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
 
-export type Fields = Record<string, unknown>;
+export type JsonFields = Record<string, unknown>;
 type Fail = (problem: string) => Error;
 
 /** A value that JSON would not return as it is. `path` leads from the top to the value. */
@@ -19,10 +19,10 @@ interface Misfit {
 }
 
 /** The fields of a JSON object; null for any other text. */
-export function parseJsonObject(text: string): Fields | null {
+export function parseJsonObject(text: string): JsonFields | null {
   try {
     const value: unknown = JSON.parse(text);
-    return isObject(value) ? (value as Fields) : null;
+    return isObject(value) ? (value as JsonFields) : null;
   } catch {
     return null;
   }
@@ -82,7 +82,7 @@ function misfitOf(value: unknown, walk: Walk): Misfit | null {
     return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
   parents.push(value);
   for (const name of isArray ? value.keys() : Object.keys(value)) {
-    const field = (value as Fields)[name];
+    const field = (value as JsonFields)[name];
     if (isPlainScalar(field) || (field === undefined && !isArray)) continue;
     path.push(name);
     const misfit = misfitOf(field, walk);
@@ -110,7 +110,7 @@ function roundedInteger(text: string, parsed: unknown, field?: string): Misfit |
   const quoted = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? '""' : token));
   if (quoted === text) return null;
   const partOf = (whole: unknown) =>
-    field === undefined ? whole : { [field]: (whole as Fields)[field] };
+    field === undefined ? whole : { [field]: (whole as JsonFields)[field] };
   const path = firstDifference(partOf(parsed), partOf(JSON.parse(quoted)));
   return path && { path, kind: "an integer that JavaScript would round" };
 }
@@ -119,7 +119,7 @@ function roundedInteger(text: string, parsed: unknown, field?: string): Misfit |
 function firstDifference(first: unknown, second: unknown): string[] | null {
   if (typeof first !== "object" || first === null) return first === second ? null : [];
   for (const [name, value] of Object.entries(first)) {
-    const path = firstDifference(value, (second as Fields)[name]);
+    const path = firstDifference(value, (second as JsonFields)[name]);
     if (path !== null) return [name, ...path];
   }
   return null;

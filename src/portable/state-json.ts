@@ -5,7 +5,7 @@ import { isObject, kindOf } from "../runtime/value-kinds.ts";
 import {
   checkIntegers,
   describe,
-  type Fields,
+  type JsonFields,
   faithfulJson,
   parseJsonObject,
   pathText,
@@ -45,7 +45,7 @@ export class StateJson {
     private readonly initialFields: InitialFields,
   ) {
     this.#initial = checkedStateJson(what, initial, version);
-    const fields = Object.entries(JSON.parse(this.#initial) as Fields);
+    const fields = Object.entries(JSON.parse(this.#initial) as JsonFields);
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
     this.#names = new Set(Object.keys(initial));
     this.#migrate = migrate;
@@ -78,7 +78,7 @@ export class StateJson {
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
   }
 
-  #migrated(key: string, stored: Fields, from: number): Fields {
+  #migrated(key: string, stored: JsonFields, from: number): JsonFields {
     const what = `the migration from version ${from}`;
     let result: unknown;
     try {
@@ -89,7 +89,7 @@ export class StateJson {
     const fail = (problem: string) => stateError(`the result of ${what}`, key, problem);
     if (!isObject(result)) throw fail(`is ${kindOf(result)}: return the new state`);
     // A copy, since the result may have parts that the program keeps.
-    const state = JSON.parse(faithfulJson(result, fail)) as Fields;
+    const state = JSON.parse(faithfulJson(result, fail)) as JsonFields;
     if (VERSION_FIELD in state) throw fail(OWN_VERSION);
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(`${changed}: correct migrate`);
@@ -107,19 +107,19 @@ export class StateJson {
     const json = faithfulJson(state, fail, (field) => warnings?.lostProperty(key, field));
     if (json === before) return undefined;
     if (VERSION_FIELD in state) throw fail(OWN_VERSION);
-    const missing = this.#missingField(state as Fields);
+    const missing = this.#missingField(state as JsonFields);
     if (missing !== undefined) {
       const problem = `lacks the field ${quotePath([missing])}, which would get its initial value`;
       throw fail(`${problem}: set the field to null, or omit it from the initial state`);
     }
-    const changed = this.#changedKind(state as Fields);
+    const changed = this.#changedKind(state as JsonFields);
     if (changed !== null) throw fail(`${changed}: keep the field's kind, or start it as null`);
     const text = withVersion(json, this.version);
     checkSize(state, text, fail);
     return text;
   }
 
-  #missingField(state: Fields): string | undefined {
+  #missingField(state: JsonFields): string | undefined {
     for (const name of this.#kinds.keys()) {
       if (!Object.hasOwn(state, name) || state[name] === undefined) return name;
     }
@@ -127,7 +127,7 @@ export class StateJson {
   }
 
   /** Describes the first field whose kind differs from the initial state's; null if there is none. */
-  #changedKind(state: Fields): string | null {
+  #changedKind(state: JsonFields): string | null {
     for (const [name, initialKind] of this.#kinds) {
       if (initialKind === "null" || !Object.hasOwn(state, name) || state[name] === null) continue;
       const kind = kindOf(state[name]);

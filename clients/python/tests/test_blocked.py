@@ -218,7 +218,7 @@ def test_a_message_that_gets_no_thread_fails_and_names_the_limit(
     def on_key(data: bytes, owned: hedgerow.KeyMessage) -> bytes:
         return owned.node.send_to_owner("stock", data) if owned.key == "order" else data
 
-    monkeypatch.setattr("hedgerow._attach.dispatcher._MAX_WAIT_SHARE", 0.001)
+    monkeypatch.setattr("hedgerow._attach.handler_call._MAX_WAIT_SHARE", 0.001)
     with (
         attach_node(tmp_path) as server,
         attach(server.url, on_key=on_key, max_handler_threads=1) as node,

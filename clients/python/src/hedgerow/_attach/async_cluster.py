@@ -23,7 +23,8 @@ from .fences import refusing_none_fence
 from .grant import Grant
 from .handler_call import Handler, current_callers
 from .process import AttachedProcess, AttachWait
-from .runners import HandlerRunner, TaskRunner
+from .runners import HandlerRunner
+from .task_runner import TaskRunner
 from .sigterm import handling_sigterm
 from .step_handlers import StepHandler, step_handlers_of
 from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term

@@ -82,8 +82,10 @@ def attach(
             for its database.
         background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
             nothing. A refusal is logged, and the process tries again.
-        max_handler_threads: Maximum handlers that run at once. Further messages wait, and fail shortly before
-            their timeout. Tasks have their own threads.
+        max_handler_threads: Further handlers wait while so many run. A message then fails shortly before its timeout,
+            and an alarm is postponed at no cost of an attempt. But each function, such as `on_broadcast` or a prefix's
+            `on_alarm`, may always use a quarter as many threads, rounded up. So none stops another, and 1 does not
+            replace a lock. Tasks have their own threads.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))

@@ -1,7 +1,6 @@
 """Gives each delivery to its handler, one of a key at a time."""
 
 import asyncio
-import math
 from collections.abc import Mapping
 from functools import partial
 
@@ -15,8 +14,6 @@ from .step_handlers import MISSING_STEP_HANDLER
 
 _CANCEL_DELAY = WORK_STOP_TIMEOUT / 2
 """Seconds for which a handler may continue after the loss of its grant. A planned move then fails no quick message."""
-_MAX_WAIT_SHARE = 0.9
-"""Share of its timeout for which a message waits for a thread. Its sender then still gets the cause in time."""
 
 
 class Dispatcher:
@@ -96,9 +93,7 @@ class Dispatcher:
             self._unannounced.add(call)
         else:
             invoke = partial(call.invoke, self._runner.event_of(call.lost))
-            # A broadcast is handled even if its sender has left.
-            max_wait = math.inf if call.grant is None else call.timeout * _MAX_WAIT_SHARE
-            call.cancel = self._runner.start(invoke, partial(self._finish, call), max_wait)
+            call.cancel = self._runner.start(invoke, partial(self._finish, call), call.kind, call.max_wait)
 
     def _interrupt(self, call: HandlerCall) -> None:
         if call.grant is None:

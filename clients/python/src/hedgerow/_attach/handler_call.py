@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -21,11 +22,15 @@ from .._states.step_runner import StepResult
 from .attachment import Attachment
 from .grant import Grant
 from .result_sender import Outcome, StepReply
-from .runners import NoThreadError
+from .runners import HandlerKind, NoThreadError
 from .types import KeyMessage, LeaderMessage, Message
 
 _MAX_FAILURE_LENGTH = 500
 """Maximum characters of a handler's error for its sender. The log has the whole error."""
+_MAX_WAIT_SHARE = 0.9
+"""Share of its timeout for which a message waits for a thread. Its sender then still gets the cause in time."""
+_ALARM_WAIT_SHARE, _MIN_ALARM_WAIT = 0.1, 0.05
+"""The part of its timeout for which an alarm waits. A later start could time out because of other keys' handlers."""
 
 _current: contextvars.ContextVar["HandlerCall"] = contextvars.ContextVar("hedgerow_handler_call")
 
@@ -67,6 +72,10 @@ class HandlerCall:
         self._source = source = attachment.ended if grant is None else grant.lost
         self.lost = Signal(lambda: source.reason, source.expiry_checks)
         self._deadline = now() + delivery.timeout_ms / 1000
+        self._start_by = self._deadline
+        if self._is_alarm:
+            wait = max(_MIN_ALARM_WAIT, _ALARM_WAIT_SHARE * delivery.timeout_ms / 1000)
+            self._start_by = min(self._deadline, now() + wait)
         self._timer = Timer(delivery.timeout_ms / 1000, self._time_out)
         source.add_listener(self._follow_source)
         if grant is not None:
@@ -76,6 +85,19 @@ class HandlerCall:
     def timeout(self) -> float:
         """Seconds until the sender's timeout."""
         return max(0, self._deadline - now())
+
+    @property
+    def kind(self) -> HandlerKind:
+        if (step := self.delivery.step) is None:
+            return HandlerKind(self._handler.name, is_alarm=False)
+        return HandlerKind(f"{'on_alarm' if step.is_alarm else 'on_message'} of {step.prefix}", step.is_alarm)
+
+    @property
+    def max_wait(self) -> float:
+        """Seconds for which the call may wait for a thread. A broadcast is handled even if its sender has left."""
+        if self.grant is None:
+            return math.inf
+        return max(0, self._start_by - now()) if self._is_alarm else self.timeout * _MAX_WAIT_SHARE
 
     def abort(self, reason: HedgerowError) -> None:
         if not self.lost.is_aborted:
@@ -88,9 +110,9 @@ class HandlerCall:
             self._timer = Timer(seconds, self.cancel)
 
     def invoke(self, lost: Any) -> object:
-        """Calls the handler, unless the grant is lost or the sender has left. It runs on the handler's thread."""
+        """Calls the handler, unless the grant is lost or the call has waited too long. It runs on the handler's thread."""
         delivery, grant, timeout = self.delivery, self.grant, self.timeout
-        if grant is not None and (timeout == 0 or self.lost.is_set()):
+        if grant is not None and (now() >= self._start_by or self.lost.is_set()):
             return None
         _current.set(self)
         if delivery.traceparent:
@@ -135,7 +157,8 @@ class HandlerCall:
 
     def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:
         if not self.has_started:
-            return f"{self._name} was not called, since {error}" if isinstance(error, NoThreadError) else None
+            fails = isinstance(error, NoThreadError) and not self._is_alarm  # the node takes a refused alarm back
+            return f"{self._name} was not called, since {error}" if fails else None
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
         rejection = rejection_of(error)

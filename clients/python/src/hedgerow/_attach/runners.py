@@ -1,13 +1,12 @@
-"""Runs handlers as tasks or on threads."""
+"""The interface of the runners of handlers, and the one with threads."""
 
 import asyncio
 import contextvars
-import inspect
 import math
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from .._log import WARNING_INTERVAL, logger
 from .._runtime.clock import now
@@ -21,6 +20,13 @@ OnEnd = Callable[[object, BaseException | None], None]
 """Called on the loop, with a function's result or error."""
 
 
+class HandlerKind(NamedTuple):
+    """One function of the program, such as `on_key` or a prefix's `on_alarm`. No kind may stop another."""
+
+    name: str
+    is_alarm: bool
+
+
 class NoThreadError(Exception):
     """A function was not called, since it has waited too long for a thread."""
 
@@ -29,33 +35,13 @@ class HandlerRunner(Protocol):
     def event_of(self, signal: Signal) -> Any:
         """Returns the event that the program's functions get. Any thread may call it."""
 
-    def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
+    def start(
+        self, function: Callable[[], object], on_end: OnEnd, kind: HandlerKind, max_wait: float
+    ) -> Callable[[], object]:
         """Runs the function in a context of its own. Returns a function that cancels it, where that is possible.
 
         A function that has no thread after `max_wait` seconds ends with `NoThreadError`.
         """
-
-
-class TaskRunner:
-    def event_of(self, signal: Signal) -> Any:
-        return signal
-
-    def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
-        async def call() -> object:
-            result = function()
-            return await result if inspect.isawaitable(result) else result
-
-        def end(task: asyncio.Task[object]) -> None:
-            try:
-                result = task.result()
-            except BaseException as error:
-                on_end(None, error)
-            else:
-                on_end(result, None)
-
-        task = asyncio.create_task(call())
-        task.add_done_callback(end)
-        return task.cancel
 
 
 class ThreadRunner:
@@ -66,8 +52,9 @@ class ThreadRunner:
         self._limit = math.inf if has_greenlets() else limit
         self._open = 0
         """Number of functions that run or wait."""
-        self._warn_at = -math.inf
-        self._submit = work_starter() if has_greenlets() else self._pool.submit
+        self._warn_at = {False: -math.inf, True: -math.inf}
+        """Times of the next warnings, by `is_alarm`."""
+        self._start_greenlet = work_starter() if has_greenlets() else None
         self._ended: deque[tuple[OnEnd, object, BaseException | None]] = deque()
         self._is_report_requested = False
         """One thread wakes the loop for all, since each wake-up releases the GIL."""
@@ -75,7 +62,9 @@ class ThreadRunner:
     def event_of(self, signal: Signal) -> Any:
         return signal.for_threads
 
-    def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
+    def start(
+        self, function: Callable[[], object], on_end: OnEnd, kind: HandlerKind, max_wait: float
+    ) -> Callable[[], object]:
         def end(result: object, error: BaseException | None) -> None:
             self._open -= 1
             if timer is not None:
@@ -83,8 +72,8 @@ class ThreadRunner:
             on_end(result, error)
 
         def give_up() -> None:
-            if self._pool.withdraw(work):
-                end(None, self._no_thread_error())
+            if self._pool.withdraw(work, kind.name):
+                end(None, self._no_thread_error(kind))
 
         def work() -> None:
             try:
@@ -97,24 +86,28 @@ class ThreadRunner:
                 self._report_soon(loop)
 
         def cancel() -> None:
-            if self._pool.withdraw(work):
+            if self._pool.withdraw(work, kind.name):
                 loop.call_soon(end, None, asyncio.CancelledError())
 
         loop = asyncio.get_running_loop()
         self._open += 1
         timer = Timer(max_wait, give_up) if self._open > self._limit and max_wait < math.inf else None
-        self._submit(work)
-        return (lambda: None) if has_greenlets() else cancel
+        if self._start_greenlet is not None:
+            self._start_greenlet(work)
+            return lambda: None
+        self._pool.submit(work, kind.name)
+        return cancel
 
     def close(self) -> None:
         self._pool.close()
 
-    def _no_thread_error(self) -> NoThreadError:
-        fix = "raise max_handler_threads, or let fewer handlers wait for other messages"
+    def _no_thread_error(self, kind: HandlerKind) -> NoThreadError:
+        other_fix = "lower max_concurrent_alarms" if kind.is_alarm else "let fewer handlers wait for other messages"
+        fix = f"raise max_handler_threads, or {other_fix}"
         error = NoThreadError(f"all {self._limit} threads for handlers are busy: {fix}")
-        if now() >= self._warn_at:
-            self._warn_at = now() + WARNING_INTERVAL
-            logger.warning("messages fail, since %s", error)
+        if now() >= self._warn_at[kind.is_alarm]:
+            self._warn_at[kind.is_alarm] = now() + WARNING_INTERVAL
+            logger.warning("%s, since %s", "alarms are postponed" if kind.is_alarm else "messages fail", error)
         return error
 
     def _report_soon(self, loop: asyncio.AbstractEventLoop) -> None:

@@ -171,7 +171,7 @@ export class HandlerRunner {
 }
 
 /** Copies a reply at once, since the handler may reuse its buffer. */
-function copiedReply(given: ReturnType<MessageHandler>): ReturnType<MessageHandler> {
+export function copiedReply(given: ReturnType<MessageHandler>): ReturnType<MessageHandler> {
   const copy = (reply: Bytes | undefined) =>
     reply instanceof Uint8Array ? copyBytes("the reply", reply) : reply;
   return given instanceof Promise ? thenNow(given, copy) : copy(given);

@@ -1,4 +1,4 @@
-import type { Handler, HandlerContext } from "../api/handlers.ts";
+import type { HandlerContext } from "../api/handlers.ts";
 import type { Bytes, MessageContext } from "../api/messages.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import type { OwnedKey } from "../api/owners.ts";
@@ -16,8 +16,10 @@ import { noStateHandlerError } from "../states/step-errors.ts";
 import type { NodeConfig } from "./config.ts";
 import type { Core } from "./core.ts";
 import type { HedgerowOptions } from "./options/options.ts";
+import { PacedHandlers } from "./paced-handlers.ts";
 
 type HandlerName = "onSend" | "onBroadcast" | "onKey";
+/** A cast to it turns `void` into `undefined`. The caller checks the reply's kind. */
 type Reply = Bytes | undefined | Promise<Bytes | undefined>;
 
 interface StartedNode {
@@ -33,6 +35,7 @@ export class ProgramHandlers implements Disposable {
   readonly handlers: Required<Pick<NodeConfig, HandlerName | "stepRunner">>;
   #started: StartedNode | null = null;
   readonly #startEnded = Promise.withResolvers<void>();
+  readonly #paced: PacedHandlers;
 
   constructor(
     options: Pick<HedgerowOptions, HandlerName | "keyStates" | "actors">,
@@ -41,12 +44,27 @@ export class ProgramHandlers implements Disposable {
   ) {
     const { onSend, onBroadcast, onKey, keyStates, actors } = options;
     const node = () => this.#requireStarted().node;
+    const paced = new PacedHandlers(clock);
+    this.#paced = paced;
     this.handlers = {
       onSend:
         onSend &&
-        this.#withNode((data, context) => onSend(data, Object.assign(context, this.#fence()))),
-      onBroadcast: onBroadcast && this.#withNode(onBroadcast),
-      onKey: onKey && this.#withNode<MessageContext & OwnedKey>(onKey),
+        this.#withNode((data, context) =>
+          paced.runSend(
+            context,
+            () => onSend(data, Object.assign(context, this.#fence())) as Reply,
+          ),
+        ),
+      onBroadcast:
+        onBroadcast &&
+        this.#withNode((data, context) =>
+          paced.runBroadcast(() => onBroadcast(data, context) as Reply),
+        ),
+      onKey:
+        onKey &&
+        this.#withNode<MessageContext & OwnedKey>((data, context) =>
+          paced.runKey(context, () => onKey(data, context) as Reply),
+        ),
       stepRunner:
         (keyStates ?? actors) &&
         this.#stepRunnerOf(
@@ -65,11 +83,10 @@ export class ProgramHandlers implements Disposable {
   }
 
   #withNode<Context extends MessageContext>(
-    handler: Handler<Context & HandlerContext<HedgerowNode>>,
+    handler: (data: Uint8Array, context: Context & HandlerContext<HedgerowNode>) => Reply,
   ): (data: Uint8Array, context: Context) => Reply {
-    // The cast turns `void` into `undefined`. The caller checks the reply's kind.
     const run = (data: Uint8Array, context: Context) =>
-      handler(data, addNode(context, this.#requireStarted().node)) as Reply;
+      handler(data, addNode(context, this.#requireStarted().node));
     return (data, context) =>
       this.#started === null
         ? this.#startEnded.promise.then(() => run(data, context))
@@ -86,7 +103,8 @@ export class ProgramHandlers implements Disposable {
       run: async (request, context) => {
         if (this.#started === null) await this.#startEnded.promise;
         const { address } = this.#requireStarted().node;
-        if (prefixes.includes(request.prefix)) return await runner.run(request, context);
+        if (prefixes.includes(request.prefix))
+          return await this.#paced.runStep(request, context, () => runner.run(request, context));
         throw new RelayError(noStateHandlerError(address, request.prefix));
       },
     };

@@ -70,7 +70,7 @@ export class AttachedMember {
     const { runtime, logger, calls, handlers, process } = options;
     const shardOf = (key: string) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
-    this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
+    this.#deliveries = new DeliveryRunner(runtime.clock, handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
       runtime,
       logger,

@@ -12,6 +12,7 @@ import { checkBytes } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
+import { HandlerPacer, hasAlarmWaitedTooLong } from "../../portable/handler-pacer.ts";
 import { isAbortError } from "../../portable/held-task.ts";
 import { replyBytesOf } from "../../portable/reply-bytes.ts";
 import { type KeyStateRunner, noStepHandlerError } from "../../portable/run-step.ts";
@@ -70,14 +71,18 @@ export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
   readonly #running = new AsyncContext<HandlerRun>();
   readonly #handling = new CallGate();
+  readonly #pacer: HandlerPacer;
   #isStopped = false;
 
   constructor(
+    clock: Clock,
     private readonly handlers: MemberHandlers,
     /** Counts the running handlers. */
     private readonly work: CallGate,
     private readonly logger: Logger,
-  ) {}
+  ) {
+    this.#pacer = new HandlerPacer(clock);
+  }
 
   /** The callers of a message that the running code sends; undefined outside of handlers. */
   get callers(): string | undefined {
@@ -94,20 +99,23 @@ export class DeliveryRunner {
   /** Resolves when the delivery's handler has ended. Never rejects. */
   async run(open: OpenDelivery, maxReplyBytes: number): Promise<HandlerResult> {
     const { delivery, grant, operation } = open;
-    const { kind, key, callers } = delivery;
+    const { kind, key, callers, step } = delivery;
     const run: HandlerRun = { callers, hasEnded: false };
     const handle = this.#handlerOf(open, run);
     if (handle === undefined) return REFUSED;
     using turn = await this.#turnOf(kind === DeliveryKind.KEY ? key : null, operation);
-    const isWanted = kind === DeliveryKind.BROADCAST || operation.ended === null;
-    if (turn === null || !isWanted || this.#isStopped) return REFUSED;
+    if (turn === null || this.#isStopped) return REFUSED;
 
+    // A delivery counts as work while it waits for the pacer, so its refusal leaves before `Detach`.
     const leaves = [this.#handling.enter(), this.work.enter(), grant?.work.enter()];
     try {
       const begin = () => inProgramTrace(delivery, handle);
-      const returned = await (callers === "" ? begin() : this.#running.run(run, begin));
-      if (delivery.step !== undefined)
-        return stepResult(open, returned as StepOutcome, maxReplyBytes);
+      const returned = await this.#pacer.run(step?.isAlarm === true ? step.prefix : null, () => {
+        if (this.#isStopped || !isWanted(open)) return REFUSED;
+        return callers === "" ? begin() : this.#running.run(run, begin);
+      });
+      if (returned === REFUSED) return REFUSED;
+      if (step !== undefined) return stepResult(open, returned as StepOutcome, maxReplyBytes);
       return replyResult(replyBytesOf(returned), maxReplyBytes);
     } catch (error) {
       if (isRejected(error) && kind !== DeliveryKind.BROADCAST) return rejectionResult(error);
@@ -170,6 +178,16 @@ export class DeliveryRunner {
       return null; // the node gives the sender its error
     }
   }
+}
+
+/** Whether the handler may still begin. A broadcast is handled even if its sender has left. */
+function isWanted({ delivery: { kind, step }, operation }: OpenDelivery): boolean {
+  if (kind === DeliveryKind.BROADCAST) return true;
+  if (operation.ended !== null) return false;
+  const { timeoutMs } = operation;
+  return (
+    step?.isAlarm !== true || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs)
+  );
 }
 
 function stepRequestOf(

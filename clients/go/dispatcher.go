@@ -12,6 +12,10 @@ import (
 // Maximum bytes of a handler's error in its result. The sender gets the first 500 characters, of up to 4 bytes each.
 const maxHandlerError = 2000
 
+// An alarm waits for its handler's start for a tenth of its timeout, or for this time if that is longer. After a later
+// start the handler could time out without a fault of its own.
+const minAlarmWait = 50 * time.Millisecond
+
 // dispatcher calls the handlers for the deliveries of one attachment, each in a goroutine. Each delivery gets one result.
 type dispatcher struct {
 	process    *AttachedNode
@@ -134,7 +138,18 @@ type handling struct {
 	turn chan struct{}
 }
 
-// handle waits until the handler may begin, and calls it. It refuses a delivery whose grant or sender has gone by then.
+// awaitStart returns false if the grant or the sender has gone before the handler may begin, or an alarm has waited too long.
+func (h handling) awaitStart(ctx context.Context) bool {
+	wait := ctx
+	if h.delivery.Step.GetIsAlarm() {
+		var stop context.CancelFunc
+		wait, stop = context.WithTimeout(ctx, max(minAlarmWait, time.Duration(h.delivery.TimeoutMs)*time.Millisecond/10))
+		defer stop()
+	}
+	return (h.turn == nil || await(wait, h.turn)) && h.grant.awaitObservers(wait) && !hasEnded(ctx)
+}
+
+// handle waits until the handler may begin, and calls it.
 func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult {
 	delivery := h.delivery
 	message := Message{
@@ -142,8 +157,7 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		From: delivery.From, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
 	}
 	if h.grant != nil {
-		hasTurn := h.turn == nil || await(ctx, h.turn)
-		if !hasTurn || !h.grant.awaitObservers(ctx) || hasEnded(ctx) {
+		if !h.awaitStart(ctx) {
 			return refusal(delivery)
 		}
 		message.Held = h.grant.held

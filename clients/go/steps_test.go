@@ -114,3 +114,39 @@ func TestStepsAtATestNode(t *testing.T) {
 		expectError(t, errOf(tryAttach(ctx, node.Address, config)), hedgerow.ErrNotFound, "carts/")
 	})
 }
+
+func TestAlarmThatWaitsForAnEarlierHandlerIsRefusedAndSpendsNoAttempt(t *testing.T) {
+	startNode := func() string {
+		urls, _ := startAttachable(t, 1, "--shards", "7", "--state-prefix", "games/")
+		return urls[0]
+	}
+	proxy, next := newNodeProxy(t, startNode()), startNode()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	defer cancel()
+	attempts, mayReturn := make(chan int, 10), make(chan struct{})
+	games := hedgerow.KeyState[Game]{
+		OnMessage: func(context.Context, *Game, []byte, *hedgerow.Step) ([]byte, error) {
+			attempts <- 0
+			<-mayReturn
+			return nil, nil
+		},
+		OnAlarm: func(_ context.Context, _ *Game, step *hedgerow.Step) error {
+			attempts <- step.Attempt
+			return nil
+		},
+		AlarmTimeout: 10 * time.Second,
+	}
+	node := attach(t, proxy.URL, hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"games/": games}})
+	go node.SendToOwner(ctx, "games/7", nil)
+	receive(t, attempts)
+	address := node.Address()
+	proxy.route(next) // that node does not know of the running handler
+	until(t, "the process has attached again", func() bool { return node.Address() != address })
+	must(node.Put(ctx, "games/7", "{}"))
+	must(node.Put(ctx, "__alarms/games/7", `{"at":1}`))
+	until(t, "the alarm is refused", func() bool { return len(proxy.seen("FinishDeliveries")) > 0 })
+	alarm, _, err := node.Get(ctx, "__alarms/games/7")
+	expect(t, strings.Contains(must(alarm.Value, err), "error"), false)
+	close(mayReturn)
+	expect(t, receive(t, attempts), 1)
+}

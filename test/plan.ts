@@ -128,7 +128,7 @@ const SLOW_SIBLINGS = [
 const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
 const LOST_WRITES = "test/unit/node/postgres/lost-writes.test.ts";
 const RESTORES = "test/repo/docs/restore.test.ts";
-const STATE_TRIAL = inFolder("interop", "state-trial", "state-controls");
+const STATE_TRIAL = inFolder("interop", "state-trial", "state-controls", "state-neighbors");
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [
@@ -253,7 +253,12 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     needs: CLIENT_NEEDS,
     isLong: true,
   },
-  states: { files: STATE_TRIAL, lanes: 2, needs: CLIENT_NEEDS, isLong: true },
+  states: {
+    files: [...STATE_TRIAL, "test/process/blocking-handlers.test.ts"],
+    lanes: 2,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+  },
   processes: {
     files: [
       ...SLOW_PROCESSES,

@@ -10073,6 +10073,82 @@ function inProgramTrace({ traceparent, tracestate }, run) {
   return context.with(parent, run);
 }
 
+// src/portable/handler-pacer.ts
+var SLICE_MS = 10;
+var PAUSE2 = { share: 0.1, maxMs: 50 };
+var ALARM_WAIT = { share: 0.1, minMs: 50 };
+function hasAlarmWaitedTooLong(waitedMs, timeoutMs) {
+  return waitedMs > Math.max(ALARM_WAIT.minMs, ALARM_WAIT.share * timeoutMs);
+}
+
+class HandlerPacer {
+  clock;
+  #queues = new Map;
+  #spentMs = 0;
+  #isQueuing = false;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  get isQueuing() {
+    return this.#isQueuing;
+  }
+  run(alarmPrefix, begin) {
+    if (this.#isQueuing)
+      return this.#runLater(alarmPrefix, begin);
+    try {
+      return this.#measure(begin);
+    } finally {
+      if (this.#spentMs >= SLICE_MS && !this.#isQueuing)
+        this.#pause();
+    }
+  }
+  async #runLater(alarmPrefix, begin) {
+    const queue = this.#queues.get(alarmPrefix) ?? new Set;
+    this.#queues.set(alarmPrefix, queue);
+    await new Promise((resolve) => void queue.add(resolve));
+    let running;
+    try {
+      running = this.#measure(begin);
+    } finally {
+      if (this.#spentMs < SLICE_MS)
+        this.#resumeNext();
+      else
+        this.#pause();
+    }
+    return await running;
+  }
+  #measure(begin) {
+    const startedAt = this.clock.now();
+    try {
+      return begin();
+    } finally {
+      this.#spentMs += this.clock.now() - startedAt;
+    }
+  }
+  #pause() {
+    const pauseMs = Math.floor(Math.min(PAUSE2.maxMs, PAUSE2.share * (this.#spentMs - SLICE_MS)));
+    const [first] = this.#queues;
+    this.#isQueuing = true;
+    const resume = () => {
+      this.#spentMs = 0;
+      if (first !== undefined && this.#queues.delete(first[0]))
+        this.#queues.set(...first);
+      this.#resumeNext();
+    };
+    this.clock.schedule(pauseMs, pauseMs === 0 ? resume : () => this.clock.schedule(0, resume));
+  }
+  #resumeNext() {
+    for (const [name, queue] of this.#queues) {
+      for (const resume of queue) {
+        queue.delete(resume);
+        return resume();
+      }
+      this.#queues.delete(name);
+    }
+    this.#isQueuing = false;
+  }
+}
+
 // src/client/attach/delivery-runner.ts
 var MAX_FAILURE_CHARACTERS = 500;
 var HANDLER_NAMES = {
@@ -10089,11 +10165,13 @@ class DeliveryRunner {
   #keys = new KeyedMutex("keys");
   #running = new AsyncContext;
   #handling = new CallGate;
+  #pacer;
   #isStopped = false;
-  constructor(handlers, work, logger) {
+  constructor(clock, handlers, work, logger) {
     this.handlers = handlers;
     this.work = work;
     this.logger = logger;
+    this.#pacer = new HandlerPacer(clock);
   }
   get callers() {
     const run = this.#running.current;
@@ -10107,20 +10185,25 @@ class DeliveryRunner {
     let __stack = [];
     try {
       const { delivery, grant, operation } = open;
-      const { kind, key, callers } = delivery;
+      const { kind, key, callers, step } = delivery;
       const run = { callers, hasEnded: false };
       const handle = this.#handlerOf(open, run);
       if (handle === undefined)
         return REFUSED;
       const turn = __using(__stack, await this.#turnOf(kind === 3 /* KEY */ ? key : null, operation), 0);
-      const isWanted = kind === 2 /* BROADCAST */ || operation.ended === null;
-      if (turn === null || !isWanted || this.#isStopped)
+      if (turn === null || this.#isStopped)
         return REFUSED;
       const leaves = [this.#handling.enter(), this.work.enter(), grant?.work.enter()];
       try {
         const begin = () => inProgramTrace(delivery, handle);
-        const returned = await (callers === "" ? begin() : this.#running.run(run, begin));
-        if (delivery.step !== undefined)
+        const returned = await this.#pacer.run(step?.isAlarm === true ? step.prefix : null, () => {
+          if (this.#isStopped || !isWanted(open))
+            return REFUSED;
+          return callers === "" ? begin() : this.#running.run(run, begin);
+        });
+        if (returned === REFUSED)
+          return REFUSED;
+        if (step !== undefined)
           return stepResult(open, returned, maxReplyBytes);
         return replyResult(replyBytesOf(returned), maxReplyBytes);
       } catch (error) {
@@ -10182,6 +10265,14 @@ class DeliveryRunner {
       return null;
     }
   }
+}
+function isWanted({ delivery: { kind, step }, operation }) {
+  if (kind === 2 /* BROADCAST */)
+    return true;
+  if (operation.ended !== null)
+    return false;
+  const { timeoutMs } = operation;
+  return step?.isAlarm !== true || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs);
 }
 function stepRequestOf({ prefix, state, isAlarm, alarmTime, timeMs }, data) {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
@@ -10473,7 +10564,7 @@ class AttachedMember {
     const { runtime, logger, calls, handlers, process: process2 } = options;
     const shardOf = (key) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
-    this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
+    this.#deliveries = new DeliveryRunner(runtime.clock, handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
       runtime,
       logger,

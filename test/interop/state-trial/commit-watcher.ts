@@ -1,7 +1,7 @@
 import type { KeyCommit } from "../../kit/histories/step-history.ts";
 import { serverStream, StreamFailure } from "../../process/faults/server-stream.ts";
 import type { Entry, Node } from "../../process/processes.ts";
-import { PREFIX } from "./drivers.ts";
+import { ALL_PREFIXES } from "./drivers.ts";
 
 /** Beginning of the key of each alarm. */
 export const ALARMS = "__alarms/";
@@ -75,7 +75,7 @@ export class CommitWatcher implements AsyncDisposable {
     const commits = new Map<string, KeyCommit>();
     for (const { key: row, id, timestamp, deleted, value = "" } of entries) {
       const key = row.startsWith(ALARMS) ? row.slice(ALARMS.length) : row;
-      if (!key.startsWith(PREFIX)) {
+      if (!key.startsWith(ALL_PREFIXES)) {
         this.otherIds.add(id);
         continue;
       }

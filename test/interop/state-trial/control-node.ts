@@ -1,4 +1,5 @@
 // The program with one defect of its steps, which TEST_DEFECT names.
+import { DecidingAttempts } from "../../../src/states/deciding-attempts.ts";
 import { StoredKeys } from "../../../src/states/stored-keys.ts";
 
 const { prototype } = StoredKeys;
@@ -15,7 +16,12 @@ const DEFECTS = {
   },
 } satisfies Record<string, Partial<StoredKeys>>;
 
-export type StepDefect = keyof typeof DEFECTS;
+const SHARED_BLAME = "shared blame for a crash";
 
-Object.assign(prototype, DEFECTS[process.env.TEST_DEFECT as StepDefect]);
+export type StepDefect = keyof typeof DEFECTS | typeof SHARED_BLAME;
+
+const defect = process.env.TEST_DEFECT as StepDefect;
+if (defect === SHARED_BLAME)
+  DecidingAttempts.prototype.tryAcquire = async () => new DisposableStack();
+else Object.assign(prototype, DEFECTS[defect]);
 await import("../../../src/main.ts");

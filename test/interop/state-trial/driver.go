@@ -55,6 +55,12 @@ func obey(g *game, o order, step *hedgerow.Step) ([]byte, error) {
 		"id": id, "key": step.Key, "message": o.ID, "saw": g.Writer, "verb": o.Verb, "delayMs": o.DelayMs, "at": time.Now().UnixMilli(),
 	})
 	time.Sleep(time.Duration(o.WaitMs) * time.Millisecond)
+	switch o.Verb {
+	case "crash":
+		must(0, syscall.Kill(os.Getpid(), syscall.SIGKILL))
+	case "hang":
+		select {}
+	}
 	if o.Verb != "read" {
 		g.Writer = id
 	}
@@ -111,7 +117,10 @@ func main() {
 	terminated, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 	defer stop()
 	games := hedgerow.KeyState[game]{Initial: game{Next: "write"}, OnMessage: onMessage, OnAlarm: onAlarm}
-	node := must(hedgerow.Attach(ctx, os.Args[2], hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"games/": games}}))
+	brief := games
+	brief.AlarmTimeout = 2 * time.Second
+	states := hedgerow.KeyStates{"games/": games, "games-a/": brief, "games-b/": brief}
+	node := must(hedgerow.Attach(ctx, os.Args[2], hedgerow.AttachConfig{KeyStates: states}))
 	defer node.Close()
 	emit("attached", fields{"at": time.Now().UnixMilli()})
 	go func() {

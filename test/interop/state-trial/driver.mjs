@@ -10,7 +10,10 @@ async function obey(game, order, step) {
   const { id: message, verb, delayMs } = order;
   const id = `${process.argv[2]}#${++steps}`;
   print("step", { id, key: step.key, message, saw: game.writer, verb, delayMs, at: Date.now() });
-  await sleep(order.waitMs);
+  if (verb === "block") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, order.waitMs);
+  else await sleep(order.waitMs);
+  if (verb === "crash") process.kill(process.pid, "SIGKILL");
+  if (verb === "hang") await new Promise(() => {});
   if (verb !== "read") game.writer = id;
   if (["set", "reject", "throw"].includes(verb)) {
     Object.assign(game, { next: order.next, wait_ms: order.nextWaitMs });
@@ -32,7 +35,9 @@ const games = keyState({
     return obey(game, order, step);
   },
 });
-const node = await attach(process.argv[3], { keyStates: { "games/": games } });
+const brief = { ...games, alarmTimeoutMs: 2_000 };
+const keyStates = { "games/": games, "games-a/": brief, "games-b/": brief };
+const node = await attach(process.argv[3], { keyStates });
 process.on("SIGTERM", () => node.close().then(() => process.exit(0)));
 print("attached", { at: Date.now() });
 

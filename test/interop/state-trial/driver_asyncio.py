@@ -4,16 +4,24 @@ import asyncio
 import json
 import signal
 import sys
+import time
+from contextlib import suppress
 from typing import Any
 
-from orders import Game, Order, begin, emit, end, fields_of, now, order_of_alarm
+from orders import ALARM_TIMEOUTS, Game, Order, begin, emit, end, fields_of, now, order_of_alarm
 
 import hedgerow
 
 
 async def obey(game: Game, order: Order, step: hedgerow.Step[asyncio.Event]) -> str:
     step_id = begin(game, order, step)
-    await asyncio.sleep(order["waitMs"] / 1000)
+    if order["verb"] == "block":
+        time.sleep(order["waitMs"] / 1000)  # noqa: ASYNC251
+    else:
+        await asyncio.sleep(order["waitMs"] / 1000)
+    while order["verb"] == "hang":
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
     return end(step_id, game, order, step)
 
 
@@ -42,8 +50,11 @@ async def read_commands(node: hedgerow.AsyncAttachedCluster) -> None:
 
 
 async def main() -> None:
-    games = hedgerow.KeyState(Game, on_message=on_message, on_alarm=on_alarm)
-    async with hedgerow.attach_async(sys.argv[2], key_states={"games/": games}) as node:
+    key_states = {
+        prefix: hedgerow.KeyState(Game, on_message=on_message, on_alarm=on_alarm, alarm_timeout=timeout)
+        for prefix, timeout in ALARM_TIMEOUTS.items()
+    }
+    async with hedgerow.attach_async(sys.argv[2], key_states=key_states) as node:
         reading = asyncio.create_task(read_commands(node))
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, reading.cancel)
         emit("attached", at=now())

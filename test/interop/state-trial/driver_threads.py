@@ -6,7 +6,7 @@ import threading
 import time
 from typing import Any
 
-from orders import Game, Order, begin, emit, end, fields_of, now, order_of_alarm
+from orders import ALARM_TIMEOUTS, Game, Order, begin, emit, end, fields_of, now, order_of_alarm
 
 import hedgerow
 
@@ -14,6 +14,8 @@ import hedgerow
 def obey(game: Game, order: Order, step: hedgerow.Step) -> str:
     step_id = begin(game, order, step)
     time.sleep(order["waitMs"] / 1000)
+    if order["verb"] == "hang":
+        threading.Event().wait()
     return end(step_id, game, order, step)
 
 
@@ -32,12 +34,16 @@ def read_commands(node: hedgerow.AttachedCluster) -> None:
             threading.Thread(target=call, args=(node, json.loads(line)), daemon=True).start()
 
 
-games = hedgerow.KeyState(
-    Game,
-    on_message=lambda game, data, step: obey(game, json.loads(data), step),
-    on_alarm=lambda game, step: obey(game, order_of_alarm(game, step), step),
-)
-with hedgerow.attach(sys.argv[2], key_states={"games/": games}) as node:
+key_states = {
+    prefix: hedgerow.KeyState(
+        Game,
+        on_message=lambda game, data, step: obey(game, json.loads(data), step),
+        on_alarm=lambda game, step: obey(game, order_of_alarm(game, step), step),
+        alarm_timeout=timeout,
+    )
+    for prefix, timeout in ALARM_TIMEOUTS.items()
+}
+with hedgerow.attach(sys.argv[2], key_states=key_states) as node:
     threading.Thread(target=read_commands, args=(node,), daemon=True).start()
     emit("attached", at=now())
     node.wait_closed()

@@ -5,8 +5,13 @@ import { buildGoProgram } from "../go-kit.ts";
 
 const here = (file: string) => join(import.meta.dir, file);
 
-/** The state prefix of the drivers. */
+/** The main state prefix of the drivers. */
 export const PREFIX = "games/";
+/** The drivers' state prefixes whose alarms time out after BRIEF_TIMEOUT_MS. */
+export const BRIEF_PREFIXES = ["games-a/", "games-b/"] as const;
+export const BRIEF_TIMEOUT_MS = 2_000;
+/** The beginning of all these prefixes. */
+export const ALL_PREFIXES = "games";
 export const NODE_STATE_DRIVER = ["node", here("driver.mjs")] as const;
 
 /** With `-B` Python writes no bytecode of orders.py into the repository. */

@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import signal
 import sys
 import time
 from dataclasses import asdict, dataclass
@@ -13,6 +14,7 @@ import hedgerow
 Order = dict[str, Any]
 
 step_numbers = itertools.count(1)
+ALARM_TIMEOUTS = {"games/": None, "games-a/": 2, "games-b/": 2}
 
 
 @dataclass
@@ -44,6 +46,8 @@ def begin(game: Game, order: Order, step: hedgerow.Step[Any]) -> str:
 
 def end(step_id: str, game: Game, order: Order, step: hedgerow.Step[Any]) -> str:
     verb = order["verb"]
+    if verb == "crash":
+        os.kill(os.getpid(), signal.SIGKILL)
     if verb != "read":
         game.writer = step_id
     if verb in ("set", "reject", "throw"):

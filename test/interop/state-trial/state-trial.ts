@@ -6,11 +6,16 @@ import type { Entry, Node, Status } from "../../process/processes.ts";
 import { serviceEventsOf } from "../attach-trial/checks.ts";
 import { Pod, type Service } from "../attach-trial/pod.ts";
 import { CommitWatcher } from "./commit-watcher.ts";
-import { PREFIX } from "./drivers.ts";
+import { ALL_PREFIXES, BRIEF_PREFIXES, PREFIX } from "./drivers.ts";
 import { type Order, StepCalls } from "./step-calls.ts";
 
 /** The flags of a node with steps, without its lease. */
-export const STATE_FLAGS = ["--attach", "--shards", "31", "--state-prefix", PREFIX];
+export const STATE_FLAGS = [
+  "--attach",
+  "--shards",
+  "31",
+  ...[PREFIX, ...BRIEF_PREFIXES].flatMap((prefix) => ["--state-prefix", prefix]),
+];
 
 /** Maximum milliseconds of a wait. A loaded machine needs a minute to start a driver. */
 const WAIT_MS = 90_000;
@@ -113,8 +118,8 @@ export class StateTrial implements AsyncDisposable {
     });
   }
 
-  newKey(): string {
-    return `${PREFIX}${++this.#lastNumber}`;
+  newKey(prefix: string = PREFIX): string {
+    return `${prefix}${++this.#lastNumber}`;
   }
 
   /** Returns a new key that one of the nodes owns; null if they seem to own none. */
@@ -168,7 +173,7 @@ export class StateTrial implements AsyncDisposable {
     let pageToken: string | undefined;
     do {
       type Page = { entries?: Entry[]; nextPageToken?: string };
-      const page = await this.call<Page>("List", { prefix: PREFIX, pageToken });
+      const page = await this.call<Page>("List", { prefix: ALL_PREFIXES, pageToken });
       for (const { key, value = "" } of page.entries ?? [])
         ends.set(key, { key, writer: JSON.parse(value).writer, alarm: "none" });
       pageToken = page.nextPageToken;

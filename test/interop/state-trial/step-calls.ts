@@ -4,12 +4,15 @@ import type { Answer, Node } from "../../process/processes.ts";
 import type { Service } from "../attach-trial/pod.ts";
 import { DIRECT } from "./commit-watcher.ts";
 
+/** The verbs with which an alarm troubles its process. */
+export type Trouble = "hang" | "block" | "crash";
+
 /** A message of DRIVER.md, without its id. */
 export interface Order {
   readonly verb: StepVerb;
   readonly delayMs?: number;
   readonly waitMs?: number;
-  readonly next?: StepVerb;
+  readonly next?: StepVerb | Trouble;
   readonly nextWaitMs?: number;
 }
 

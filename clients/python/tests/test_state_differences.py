@@ -208,6 +208,11 @@ def test_a_random_default_gets_one_warning_unless_the_step_stores_it(
     assert ["'id' gets a new default in each step" in each for each in caplog.messages] == [True]
 
 
+def test_a_set_that_pydantic_writes_in_another_order_gets_no_warning(caplog: pytest.LogCaptureFixture) -> None:
+    assert after_steps(model_box(set[int]), lambda _: None, {"item": [7, 15]}).item == {7, 15}
+    assert caplog.messages == []
+
+
 @dataclass
 class Board:
     revenue: int = 0

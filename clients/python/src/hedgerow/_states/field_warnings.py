@@ -23,11 +23,11 @@ class FieldWarnings:
             fix = "add the field to the type if it is still in use, or declare a version and migrate"
             logger.warning("the state of %r loses the field %s, which its type lacks: %s", key, name_of(field), fix)
 
-    def warn_of_changing_default(self, key: str, field: Path) -> None:
-        if self._is_first("default", field[0]):
+    def warn_of_changing_default(self, key: str, difference: Difference) -> None:
+        if self._is_first("default", difference.field):
             problem = "gets a new default in each step, until a step changes the state"
             fix = "give it a constant default, and set it in a step"
-            logger.warning("in the state of %r, the field %s %s: %s", key, name_of(field), problem, fix)
+            logger.warning("in the state of %r, the field %s %s: %s", key, name_of(difference.path), problem, fix)
 
     def warn_of_difference(self, whole: str, difference: Difference) -> None:
         """`whole` names the value that has the field."""

@@ -104,9 +104,10 @@ class StateJson:
 
     def check_defaults(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
         """After a step that stores nothing: warns of a default that differs for the next step, such as a random id."""
-        if loaded.may_have_defaults and (again := self._reloaded(loaded.stored)) != loaded.before:
-            for difference in differences(loaded.before, again):
-                warnings.warn_of_changing_default(key, difference.path or ("",))
+        if loaded.may_have_defaults and (again := self._converter.decode(loaded.stored, Decoding())) != loaded.value:
+            for difference in differences(loaded.value, again):
+                if difference.kind == "value":
+                    warnings.warn_of_changing_default(key, difference)
 
     def _with_unknown_fields(
         self, key: str, loaded: LoadedState, after: dict[str, Any], warnings: FieldWarnings

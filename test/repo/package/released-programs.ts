@@ -41,6 +41,14 @@ export const attach: typeof releasedClient.attach = client.attach;
 export const testNodes: typeof releasedTesting = testing;
 `;
 
+/**
+ * Hedgerow creates each step, so steps may get new members. The result of `keyState` has a step as a parameter, which
+ * would forbid that. A program that builds a `KeyStep` of its own must add these.
+ */
+const NEW_STEP_MEMBERS = `
+interface KeyStep<Node> { readonly time: Date; setAlarmAt(time: Date): void }
+`;
+
 /** Programs and the files that they import, by path. */
 export function releasedPrograms(): Record<string, string> {
   const examples = [
@@ -100,7 +108,7 @@ function clusterSubstitutionOf(release: Release): Record<string, string> {
 function packageSubstitutionOf(release: Release): Record<string, string> {
   return substitutionOf(release, "index.d.ts", {
     "released-errors.d.ts": `${declarationsOf(release, "index.d.ts")}export type E = ErrorCode;`,
-    "index.d.ts": declarationsWithTodaysCodes(release, "index.d.ts"),
+    "index.d.ts": declarationsWithTodaysCodes(release, "index.d.ts") + NEW_STEP_MEMBERS,
     "client.d.ts": declarationsWithTodaysCodes(release, "client.d.ts"),
     "testing.d.ts": declarationsOf(release, "testing.d.ts"),
     "client-substitution.ts": CLIENT_SUBSTITUTION,

@@ -659,7 +659,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       what: "longest delay of an alarm",
       ms: 50 * 365 * 86_400_000,
       why: "Each alarm's time then fits a timestamp, and its delay a duration of Go.",
-      typescript: "run-step.ts MAX_ALARM_DELAY_MS",
+      typescript: "step-calls.ts MAX_ALARM_DELAY_MS",
       python: "step.py _MAX_ALARM_DELAY",
       go: "maxAlarmDelay",
     },

@@ -99,6 +99,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "runtime/system.ts": SYSTEM,
   "runtime/text.ts": "files.test.ts",
   "sidecar/callback.ts": "callback-replies.test.ts",
+  "portable/actor-": "actor-calls.test.ts",
+  "portable/faithful-json.ts": "steps.test.ts",
   "portable/state-json.ts": "steps.test.ts",
   "sidecar/step-json.ts": "steps.test.ts",
   "store/postgres/connection/address.ts": "flags.test.ts",

@@ -60,7 +60,7 @@ const odd = fc.constantFrom<unknown>(
   ],
   ...[Object.assign([1], { name: 1 }), Object.assign([], { [-1]: 1 })],
 );
-const valueOf = (leaf: fc.Arbitrary<unknown>) =>
+const nested = (leaf: fc.Arbitrary<unknown>) =>
   fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 3 },
@@ -69,7 +69,7 @@ const valueOf = (leaf: fc.Arbitrary<unknown>) =>
       objectOf(tie("value")),
     ),
   })).value;
-const anyValue = valueOf(fc.oneof({ arbitrary: plain, weight: 6 }, { arbitrary: odd, weight: 1 }));
+const anyValue = nested(fc.oneof({ arbitrary: plain, weight: 6 }, { arbitrary: odd, weight: 1 }));
 
 /** A field that is undefined counts as absent, and -0 as 0. */
 function normalized(value: unknown): unknown {
@@ -84,7 +84,7 @@ function normalized(value: unknown): unknown {
 async function checkSteps(store: (state: string) => string) {
   const ends = { kept: 0, failed: 0, warned: 0 };
   const property = fc.asyncProperty(
-    objectOf(valueOf(plain)),
+    objectOf(nested(plain)),
     objectOf(anyValue),
     fc.boolean(),
     async (initial, fields, hasVersion) => {

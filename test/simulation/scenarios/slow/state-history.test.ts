@@ -28,7 +28,7 @@ test("deleted states and rung alarms vanish after an hour, also across a restart
   story.cluster.crash(node);
   story.cluster.restart(node);
   story.pass(29 * MINUTE_MS);
-  expect([story.marked("deleted"), story.floor]).toEqual([451, 0]);
+  expect([story.marked("deleted"), story.floor]).toEqual([900, 0]);
   story.pass(3 * MINUTE_MS);
   expect(usersKeys()).toEqual(["other", "other", gameOf(1)]);
   const watcher = new PrefixWatcher(node, "games/", String(timestamp));

@@ -165,8 +165,9 @@ export class AlarmAttempts {
     if (isDeciding && !isShared) {
       deciding.shareAfterWindows(async () => {
         // Without a process no other step starts. The attempt may have crashed it already.
-        if (!running.hasEnded && owned.heldForMs > 0 && !runner.awaitsProcess)
-          await (running.current = this.#storeShared(attempt));
+        if (running.hasEnded || owned.heldForMs === 0 || runner.awaitsProcess) return;
+        running.current = this.#storeShared(attempt);
+        await running.current;
       });
     }
     return running;

@@ -89,21 +89,16 @@ test.each<[string, HedgerowOptions]>([
   });
 });
 
-test.each([
-  ["keep their prefix's limit", 2],
-  ["let the event loop turn between handlers that block it", 192],
-])("overdue alarms %s", async (_, maxConcurrentAlarms) => {
-  const seen = { calls: 0, running: 0, maxRunning: 0, inTurn: 0, maxInTurn: 0 };
+test("overdue alarms keep their prefix's limit", async () => {
+  const seen = { calls: 0, running: 0, maxRunning: 0 };
+  let dueAt = 0;
   const blocking = keyState({
     initial: {},
-    maxConcurrentAlarms,
-    onMessage: (_state, _data, step) => step.setAlarm(0),
+    maxConcurrentAlarms: 2,
+    onMessage: (_state, _data, step) => step.setAlarm(Math.max(0, dueAt - Date.now())),
     async onAlarm() {
       seen.maxRunning = Math.max(seen.maxRunning, ++seen.running);
-      seen.maxInTurn = Math.max(seen.maxInTurn, ++seen.inTurn);
-      setImmediate(() => (seen.inTurn = 0));
-      Bun.sleepSync(15);
-      await Bun.sleep(20);
+      await Bun.sleep(150);
       seen.running--;
       seen.calls++;
     },
@@ -117,9 +112,11 @@ test.each([
     shards: 3,
     keyStates: { "games/": blocking },
   });
-  const keys = Array.from({ length: 24 }, (_, i) => `games/${i}`);
+  const keys = Array.from({ length: 10 }, (_, i) => `games/${i}`);
+  await node.sendToOwner("games/0", "", { timeoutMs: 60_000 });
+  await until("the first alarm has fired", () => seen.calls === 1, 60_000);
+  dueAt = Date.now() + 500;
   await Promise.all(keys.map((key) => node.sendToOwner(key, "", { timeoutMs: 60_000 })));
-  await until("all alarms have fired", () => seen.calls === keys.length, 60_000);
-  expect(seen.maxRunning).toBeLessThanOrEqual(maxConcurrentAlarms);
-  expect(seen.maxInTurn).toBeLessThanOrEqual(2);
+  await until("all alarms have fired", () => seen.calls > keys.length, 60_000);
+  expect(seen.maxRunning).toBeLessThanOrEqual(2);
 });

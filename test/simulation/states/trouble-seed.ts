@@ -44,7 +44,6 @@ function keysOf(prefix: string, manner: Manner | "plain", count: number): string
 class TroubleStory extends Story {
   readonly service: TroubledService;
   crashes = 0;
-  readonly #isAttached: boolean;
   /** The keys whose alarms were ever stored as failed. */
   readonly #failed = new Set<string>();
   #process: PlainProcess | null = null;
@@ -59,7 +58,6 @@ class TroubleStory extends Story {
     });
     super({ nodes: 0, leaseMs: 2_000, attach: () => isAttached, configure }, seed);
     self.story = this;
-    this.#isAttached = isAttached;
     this.service = new TroubledService(this.cluster.prng.fork());
     this.cluster.database.observe({
       erased: () => {},

@@ -1,0 +1,36 @@
+import { expect, test } from "bun:test";
+import type { StepRunner } from "../../../src/api/step-runner.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { systemRuntime } from "../../../src/runtime/system.ts";
+import { AlarmCalls, type StoredAttempt } from "../../../src/states/alarm-calls.ts";
+import { StateVersions } from "../../../src/states/state-versions.ts";
+
+test("when one commit stores many attempts, the event loop turns between handlers that block it", async () => {
+  const runtime = systemRuntime();
+  const { signal } = new AbortController();
+  const turns = { calls: 0, maxCalls: 0 };
+  const runner: StepRunner = {
+    alarmTimeoutMs: () => 60_000,
+    async run() {
+      turns.maxCalls = Math.max(turns.maxCalls, ++turns.calls);
+      runtime.clock.schedule(0, () => {
+        turns.calls = 0;
+      });
+      Bun.sleepSync(15);
+      return { reply: new Uint8Array() };
+    },
+  };
+  const versions = new StateVersions({ runner, members: () => [] });
+  const options = { runtime, runner, versions, logger: silentLogger, shutdown: signal, self: "" };
+  const calls = new AlarmCalls(options);
+  const owned = { key: "games/7", signal, heldForMs: 60_000 };
+  const attempt = {
+    turn: { owned, run: (_: unknown, handler: (context: unknown) => unknown) => handler(owned) },
+    ...{ prefix: "games/", number: 1, timeoutMs: 60_000, before: { at: 0 } },
+    stored: { state: { value: "{}" }, alarm: { value: { at: 0 } } },
+    slot: new DisposableStack(),
+  } as unknown as StoredAttempt;
+  const called = await Promise.all(Array.from({ length: 8 }, () => calls.call(attempt)));
+  expect(called.map(({ end }) => end.kind)).toEqual(Array(8).fill("returned"));
+  expect(turns.maxCalls).toBeLessThanOrEqual(2);
+});

@@ -3,15 +3,18 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { MemberInfo } from "../api/members.ts";
 import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { HandlerSet } from "../gen/hedgerow/v1/peer_pb.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { Family } from "../observe/families.ts";
+import { trueKeys } from "../portable/true-keys.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
 import { olderMemberError } from "../states/state-versions.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
+import { attachedHandlers } from "./attached-handlers.ts";
 import type { TaskFailureCounts } from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
@@ -211,6 +214,12 @@ export class AttachServer {
     });
   }
 
+  /** The roles and handlers of each attached process. */
+  handlerSets(): HandlerSet[] {
+    const now = this.runtime.clock.now();
+    return Array.from(this.#attachments.all(), (each) => attachedHandlers(each, now));
+  }
+
   /** Whether the process that is active for the leadership handles messages to the leader. */
   get handlesSend(): boolean {
     return this.grants.leadership?.active?.roles.handlesSend ?? false;
@@ -242,10 +251,6 @@ export class AttachServer {
     this.#isStopping = true;
     this.#attachments.close(stoppingError());
   }
-}
-
-function trueKeys(flags: Readonly<Record<string, boolean>>): string[] {
-  return Object.keys(flags).filter((key) => flags[key]);
 }
 
 function stoppingError(): HedgerowError {

@@ -4,6 +4,7 @@ import type {
   RenewAttachmentRequest,
   RenewAttachmentResponseSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { SECOND_SERVICE_FIX } from "../messaging/second-service.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment, AttachmentEnd } from "./attachment.ts";
@@ -258,7 +259,10 @@ export class Grants {
     const what = role === "leads" ? "the leadership" : "keys";
     const problem = `a standby process has other handlers for ${what} than the active one`;
     const fields = { active: active.process, standby: standby.process };
-    this.options.node.config.logger.warn(`${problem}: give both the same handlers`, fields);
+    this.options.node.config.logger.warn(
+      `${problem}: give both the same handlers, or ${SECOND_SERVICE_FIX}`,
+      fields,
+    );
   }
 
   /** Applies a renewal to one role, and returns its grants. `inUse` returns the token that the request lists for a shard. */

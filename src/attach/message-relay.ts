@@ -5,6 +5,7 @@ import { HedgerowError, messageOf, Rejected, rejectedError, type Rejection } fro
 import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { RelayError } from "../messaging/relay-error.ts";
+import { SECOND_SERVICE_FIX } from "../messaging/second-service.ts";
 import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
@@ -13,6 +14,7 @@ import { onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { versionOfState } from "../states/state-versions.ts";
+import { noStateHandlerError } from "../states/step-errors.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
@@ -261,8 +263,12 @@ export class MessageRelay {
     const { process, outbox } = grant.attachment;
     if (to.handles(grant.attachment, message)) return outbox.hasStream ? grant : null;
     const { address } = this.options.node.config;
-    const problem = `the process ${JSON.stringify(process)} on ${address} has no message handler`;
-    throw new HedgerowError("no_handler", `${to.what}: ${problem}: attach it with ${to.handler}`);
+    const name = `the process ${JSON.stringify(process)} on ${address}`;
+    const { step } = message.fields;
+    if (step !== undefined && step.isAlarm !== true)
+      throw noStateHandlerError(name, step.prefix ?? "", grant.attachment.stateHandlers.prefixes);
+    const fix = `attach it with ${to.handler}, or ${SECOND_SERVICE_FIX}`;
+    throw new HedgerowError("no_handler", `${to.what}: ${name} has no message handler: ${fix}`);
   }
 
   /** Throws `overloaded`. The node keeps each message until its result, which a hanging handler never gives. */

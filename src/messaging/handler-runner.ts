@@ -14,6 +14,7 @@ import {
 } from "../portable/abandoned-handlers.ts";
 import { RelayError } from "./relay-error.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "../api/messages.ts";
+import { SECOND_SERVICE_FIX } from "./second-service.ts";
 
 /** A message between nodes. */
 export interface Message {
@@ -143,7 +144,7 @@ export class HandlerRunner {
 
   #noHandlerError(): HedgerowError {
     const { what, self, option } = this.options;
-    const message = `${what}: no message handler on ${self}: start it with ${option}`;
+    const message = `${what}: no message handler on ${self}: start it with ${option}, or ${SECOND_SERVICE_FIX}`;
     return new HedgerowError("no_handler", message);
   }
 

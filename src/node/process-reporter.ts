@@ -6,15 +6,31 @@ import type {
   NodeProcessesSchema,
   ProcessStatusSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
+import { type HandlerSet, PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { Gossip } from "../members/gossip.ts";
 import type { Owners } from "../owners/owners.ts";
 import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+import { findHandlerGaps, type HandlerGap } from "./handlers/handler-gaps.ts";
 
 const ASK_TIMEOUT_MS = 1_000;
 
 type AttachReport = MessageInitShape<typeof AttachReportSchema>;
 type NodeProcesses = MessageInitShape<typeof NodeProcessesSchema>;
+
+/** The parts of a status that concern processes. */
+export interface ProcessReport {
+  /** Absent if no asked node is known to run with `--attach`. */
+  readonly attach?: AttachReport | undefined;
+  readonly handlerGaps?: HandlerGap[];
+}
+
+/** A member's response. A member that is silent or of an older release has no handler sets. */
+interface MemberProcesses {
+  readonly address: string;
+  /** Absent without `--attach`. */
+  readonly node?: NodeProcesses | undefined;
+  readonly handlerSets: readonly HandlerSet[];
+}
 
 export interface ProcessReporterOptions {
   /** `host:port` of this node's peer listener. */
@@ -27,34 +43,52 @@ export interface ProcessReporterOptions {
   readonly needsOwners: () => boolean;
   /** This node's attached processes; undefined without `--attach`. */
   readonly processes: () => MessageInitShape<typeof ProcessStatusSchema>[] | undefined;
+  /** The handlers of these processes, or else this node's own. */
+  readonly handlerSets: () => HandlerSet[];
   /** Whether the process that is active for the leadership has a `whileLeader` task. */
   readonly hasLeaderTask: () => boolean;
   /** undefined if no handler of an attached process has failed. */
   readonly lastHandlerFailure: () => MessageInitShape<typeof HandlerFailureSchema> | undefined;
 }
 
-/** Lists the attached processes of this node or of all members, for `status`, `doctor`, `dev` and the dashboard. */
+/** Lists the members' attached processes and the gaps in their handlers, for `status`, `doctor`, `dev` and the dashboard. */
 export class ProcessReporter {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     serve(PeerService.method.listProcesses, async () => {
+      const { handlerSets, hasLeaderTask } = this.options;
       const node = this.#own();
-      return node === undefined ? {} : { node, hasLeaderTask: this.options.hasLeaderTask() };
+      return { handlerSets: handlerSets(), ...(node && { node, hasLeaderTask: hasLeaderTask() }) };
     }),
   ];
-  #asking: Promise<NodeProcesses[]> | null = null;
+  #asking: Promise<MemberProcesses[]> | null = null;
 
   constructor(private readonly options: ProcessReporterOptions) {}
 
-  /** Returns undefined if no asked node is known to run with `--attach`. Concurrent callers share the requests. */
-  async report(asksOthers: boolean): Promise<AttachReport | undefined> {
-    const others = asksOthers ? await this.#askOthers() : [];
-    const nodes = [this.#own() ?? [], others].flat();
+  /** Compares handlers only if it asks the other members. Concurrent callers share the requests. Never rejects. */
+  async report(asksOthers: boolean): Promise<ProcessReport> {
+    const { address, handlerSets } = this.options;
+    if (!asksOthers) return { attach: this.#attachReport([this.#own() ?? []].flat()) };
+    const others = await this.#askOthers();
+    const members = [{ address, node: this.#own(), handlerSets: handlerSets() }, ...others].sort(
+      (a, b) => (a.address < b.address ? -1 : 1),
+    );
+    return {
+      attach: this.#attachReport(members.flatMap(({ node }) => node ?? [])),
+      handlerGaps: findHandlerGaps(
+        members.flatMap((member) =>
+          member.handlerSets.map((set) => ({ ...set, address: member.address })),
+        ),
+      ),
+    };
+  }
+
+  #attachReport(nodes: NodeProcesses[]): AttachReport | undefined {
     if (nodes.every(({ error }) => error)) return undefined;
     const { shards = 0, owners = [] } =
       (this.options.needsOwners() ? this.options.owners?.shardsByNode() : null) ?? {};
     return {
-      nodes: nodes.toSorted(({ address: a = "" }, { address: b = "" }) => (a < b ? -1 : 1)),
+      nodes,
       shardsWithoutOwner: owners.reduce((rest, owner) => rest - owner.shards.length, shards),
     };
   }
@@ -65,28 +99,33 @@ export class ProcessReporter {
     return processes && { address: this.options.address, processes, lastHandlerFailure };
   }
 
-  #askOthers(): Promise<NodeProcesses[]> {
+  #askOthers(): Promise<MemberProcesses[]> {
     const { gossip, address: self } = this.options;
     const others = gossip.members().filter(({ address, passive }) => address !== self && !passive);
     this.#asking ??= Promise.all(others.map(({ address }) => this.#ask(address))).then((nodes) => {
       this.#asking = null;
-      return nodes.filter((node) => node !== undefined);
+      return nodes;
     });
     return this.#asking;
   }
 
-  /** Returns undefined if the member runs without `--attach`. Never throws. */
-  async #ask(address: string): Promise<NodeProcesses | undefined> {
+  /** Never throws. */
+  async #ask(address: string): Promise<MemberProcesses> {
     const { listProcesses } = PeerService.method;
     try {
       const call = { timeoutMs: ASK_TIMEOUT_MS };
-      return (await this.options.peers.unary(address, listProcesses, {}, call)).node;
+      const { node, handlerSets } = await this.options.peers.unary(
+        address,
+        listProcesses,
+        {},
+        call,
+      );
+      return { address, node, handlerSets };
     } catch (error) {
       const { code } = HedgerowError.from(error);
       // Older releases lack the method, and `--attach`. 0.1.0 (3ca1cb9) reports that as `not_found`.
-      return code === "not_supported" || code === "not_found"
-        ? undefined
-        : { address, error: code };
+      const isOlder = code === "not_supported" || code === "not_found";
+      return { address, node: isOlder ? undefined : { address, error: code }, handlerSets: [] };
     }
   }
 }

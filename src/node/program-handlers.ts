@@ -105,7 +105,7 @@ export class ProgramHandlers implements Disposable {
         const { address } = this.#requireStarted().node;
         if (prefixes.includes(request.prefix))
           return await this.#paced.runStep(request, context, () => runner.run(request, context));
-        throw new RelayError(noStateHandlerError(address, request.prefix));
+        throw new RelayError(noStateHandlerError(address, request.prefix, prefixes));
       },
     };
   }

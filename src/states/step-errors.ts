@@ -1,5 +1,6 @@
 import { type ErrorCode, HedgerowError, isError } from "../errors.ts";
 import { RelayError } from "../messaging/relay-error.ts";
+import { SECOND_SERVICE_FIX } from "../messaging/second-service.ts";
 
 /** The error for a step that has stored nothing because its key has left this node. The sender's node tries again. */
 export function keyMovedError(key: string): HedgerowError {
@@ -19,10 +20,17 @@ export function noResultError(key: string): HedgerowError {
   return new HedgerowError("handler_failed", `${problem}: see the log of the service`);
 }
 
-/** The error of the node at `address`, which owns a key and lacks the handler of its prefix. */
-export function noStateHandlerError(address: string, prefix: string): HedgerowError {
-  const problem = `${address} has no handler for the state prefix ${JSON.stringify(prefix)}`;
-  const fix = "give each node that owns keys its keyStates, --attach or --on-key";
+/** The error of `owner`, a node or process that owns a key and lacks the handler of its prefix. It has those of `others`. */
+export function noStateHandlerError(
+  owner: string,
+  prefix: string,
+  others: readonly string[] = [],
+): HedgerowError {
+  const [other] = others;
+  const more = others.length > 1 ? ` and ${others.length - 1} more` : "";
+  const instead = other === undefined ? "" : `, only for ${JSON.stringify(other)}${more}`;
+  const problem = `${owner} has no handler for the state prefix ${JSON.stringify(prefix)}${instead}`;
+  const fix = `roll out the handler (keyStates, actors or --on-key) to all owners before the senders, or ${SECOND_SERVICE_FIX}`;
   return new HedgerowError("no_handler", `sendToOwner: ${problem}: ${fix}`);
 }
 

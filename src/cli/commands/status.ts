@@ -18,6 +18,12 @@ export default command({
       client.status({ askReadiness: true, askProcesses: true }),
     );
     const { node, leader, isLeader, token, goLeader, problem = "", logFormat, attach } = status;
+    const gaps = status.handlerGaps.map(({ role, cause, problem, fix }) => ({
+      role,
+      cause,
+      problem,
+      fix,
+    }));
     if (config.json) {
       printJson(context.stdout, {
         node,
@@ -29,6 +35,7 @@ export default command({
         logFormat,
         members: membersJson(status),
         ...(attach && { attach: attachReportJson(attach) }),
+        ...(gaps.length > 0 && { handlerGaps: gaps }),
       });
       return;
     }
@@ -41,6 +48,10 @@ export default command({
         ...(problem === "" ? [] : [["not ready", problem]]),
         ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
         ...(ownerless ? [["warning", ownerless.join(": ")]] : []),
+        ...gaps.map((gap) => [
+          gap.cause === "rollout" ? "note" : "warning",
+          `${gap.problem}: ${gap.fix}`,
+        ]),
         ...(logFormat === 0 ? [] : [["log", `format ${logFormat}`]]),
       ]),
     );

@@ -13,6 +13,7 @@ import { checkAlarms } from "./alarms.ts";
 import { AskedNode } from "./asked-node.ts";
 import { checkClocks } from "./clock.ts";
 import { checkCluster } from "./cluster.ts";
+import { checkHandlerGaps } from "./handler-gaps.ts";
 import {
   checkGrpcPort,
   checkHttpPort,
@@ -79,6 +80,11 @@ export default command({
     const peers = new Set([...members, ...config.join]);
     if (storage.leader !== null) peers.add(storage.leader);
     const hasOwnLeader = target.spec !== NO_STORE && !running?.goLeader;
+    const ofNodes = checkCluster(
+      answered?.cluster?.nodes ?? [],
+      hasOwnLeader ? storage.leader : undefined,
+      answered?.attach?.nodes,
+    );
     const findings = [
       ...storage.findings,
       passed("time zones", describeZoneRules()),
@@ -89,11 +95,8 @@ export default command({
         ? []
         : [passed("server", `the node ${nodeNameOf(running)} responds`)]),
       ...node.checkResponse(),
-      ...checkCluster(
-        answered?.cluster?.nodes ?? [],
-        hasOwnLeader ? storage.leader : undefined,
-        answered?.attach?.nodes,
-      ),
+      ...ofNodes,
+      ...checkHandlerGaps(answered?.handlerGaps ?? [], ofNodes),
       ...checkProcesses(answered?.attach && withOneLeader(answered.attach, answered.leader)),
       ...(running === null
         ? []

@@ -17,7 +17,6 @@ import { messageOf } from "../../errors.ts";
 import {
   type BroadcastRequest,
   type BroadcastResponseSchema,
-  type AttachReportSchema,
   type ClusterReportSchema,
   type GetRequest,
   type NodeSettings,
@@ -29,6 +28,7 @@ import {
 import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { ClientParts } from "../../node/core.ts";
+import type { ProcessReport } from "../../node/process-reporter.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { passedCallers, withPassedCallers } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
@@ -301,7 +301,7 @@ function statusResponse(
   node: HedgerowNode,
   settings: ReportedSettings | undefined,
   cluster: MessageInitShape<typeof ClusterReportSchema> | undefined,
-  attach: MessageInitShape<typeof AttachReportSchema> | undefined,
+  { attach, handlerGaps = [] }: ProcessReport,
 ): MessageInitShape<typeof StatusResponseSchema> {
   const { leader, token, members, leaseMs, ...known } = node.status();
   const lease = leaseMs === 0 ? undefined : durationFromMs(leaseMs);
@@ -313,5 +313,6 @@ function statusResponse(
     settings: settings && { ...settings, lease },
     ...(cluster && { cluster }),
     ...(attach && { attach }),
+    handlerGaps,
   };
 }

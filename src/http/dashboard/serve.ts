@@ -9,6 +9,7 @@ import * as claims from "./browser/claims.ts" with { type: "text" };
 import * as cluster from "./browser/cluster.ts" with { type: "text" };
 import * as dev from "./browser/dev.ts" with { type: "text" };
 import * as dom from "./browser/dom.ts" with { type: "text" };
+import * as handlerGaps from "./browser/handler-gaps.ts" with { type: "text" };
 import * as keyActions from "./browser/key-actions.ts" with { type: "text" };
 import * as keyDetails from "./browser/key-details.ts" with { type: "text" };
 import * as keyLevel from "./browser/key-level.ts" with { type: "text" };
@@ -49,6 +50,7 @@ const scripts = {
   cluster,
   dev,
   dom,
+  "handler-gaps": handlerGaps,
   "key-actions": keyActions,
   "key-details": keyDetails,
   "key-level": keyLevel,

@@ -45,7 +45,7 @@ export function loneParts(clock: Clock): ClientParts {
     semaphores: missingPart("a semaphore"),
     statePrefixes: null,
     topics: missingPart("a topic"),
-    processReporter: { report: async () => undefined },
+    processReporter: { report: async () => ({}) },
     reporter: { report: async () => ({}) },
   };
 }

@@ -6,6 +6,7 @@ import { attachingNode, SHARDS, WITH_SHARDS } from "../../unit/attach/slow/nodes
 import { apiAt, LEADER, outcomeOf, OWNER, RawProcess } from "../../unit/attach/slow/raw-process.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { until } from "../../kit/wait.ts";
+import { serviceNode, startService } from "../differing-services.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { openDashboard, violations } from "./page-kit.ts";
 
@@ -104,6 +105,29 @@ testInBrowser("the first view names the cause while messages to the leader fail"
   expect(await concern.textContent()).toStartWith("Messages to the leaderno_handler");
   await page.close();
 });
+
+testInBrowser(
+  "the first view tells a rollout from a second service, and names the fix",
+  async () => {
+    const folder = await testFolder();
+    const node = await serviceNode(folder);
+    const before = await startService(folder, node, "orders/");
+    await startService(folder, node, "orders/", "shows/");
+    const { page, problems } = await openDashboard(browser, node.url, 390);
+    const concern = (hasText: string) => page.locator("#attention li", { hasText }).first();
+    expect(await concern("in a rollout").textContent()).toMatch(
+      new RegExp(`${before} lacks the handler of "shows/"`),
+    );
+    expect(await page.locator("#attention .bad").count()).toBe(0);
+
+    await RawProcess.attach(node.url, OWNER, "<b>carts/1</b>");
+    const second = concern("<b>carts/1</b>").filter({ has: page.locator(".bad") });
+    expect(await second.textContent()).toMatch(/^Handlers of keystwo services.*--lock-name\.$/);
+    expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(390);
+    expect(await violations(page)).toEqual([]);
+    expect(problems).toEqual([]);
+  },
+);
 
 testInBrowser("without --attach the page lists no processes", async () => {
   const { url } = await serve(await testFolder());

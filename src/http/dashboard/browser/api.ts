@@ -39,6 +39,7 @@ export type { PageAccess };
 export type Status = Json<api.StatusResponse>;
 export type Member = Status["members"][number];
 export type NodeProcesses = NonNullable<Status["attach"]>["nodes"][number];
+export type HandlerGapJson = Json<api.HandlerGap>;
 export type ClaimStatus = Claims["locks"][number];
 export type Claimant = ClaimStatus["holders"][number];
 type Claims = Json<api.ClaimsResponse>;

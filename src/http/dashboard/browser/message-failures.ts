@@ -1,10 +1,11 @@
-import type { NodeProcesses } from "./api.ts";
+import type { HandlerGapJson, NodeProcesses } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { nodeName } from "./cluster.ts";
 import { counted, element } from "./dom.ts";
+import { gapConcern } from "./handler-gaps.ts";
 import { clockTime, duration, now } from "./time.ts";
 
-// Lists on the first view why messages fail: by the last errors of attached handlers, and by this node's metrics.
+// Lists on the first view why messages fail: by missing handlers, the last errors of attached ones, and this node's metrics.
 
 /** Seconds for which a failure needs attention. */
 const RECENT_S = 300;
@@ -44,12 +45,17 @@ interface FailedCalls {
   readonly lastAt: number;
 }
 
+let gapConcerns: readonly Concern[] = [];
 let handlerConcerns: readonly Concern[] = [];
 /** The counters at the previous read, by series; null before the first read. */
 let totals: ReadonlyMap<string, number> | null = null;
 const failedCalls = new Map<string, FailedCalls>();
 
-export function showHandlerFailures(nodes: readonly NodeProcesses[]): void {
+export function showHandlerProblems(
+  nodes: readonly NodeProcesses[],
+  gaps: readonly HandlerGapJson[],
+): void {
+  gapConcerns = gaps.map(gapConcern);
   handlerConcerns = nodes.flatMap(({ address, lastHandlerFailure: failure }): Concern[] => {
     const { kind = "", process = "", error = "", age = "0s", count = "1" } = failure ?? {};
     const seconds = Number.parseFloat(age);
@@ -85,7 +91,7 @@ function showFailures(): void {
   const calls = [...failedCalls.values()].filter(
     ({ code }) => code !== "handler_failed" || handlerConcerns.length === 0,
   );
-  showConcerns("cluster", [...handlerConcerns, ...calls.map(concernOf)]);
+  showConcerns("cluster", [...gapConcerns, ...handlerConcerns, ...calls.map(concernOf)]);
 }
 
 function concernOf({ call, code, count, since }: FailedCalls): Concern {

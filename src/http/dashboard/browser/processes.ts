@@ -1,7 +1,7 @@
 import { call, type NodeProcesses, reasonOf } from "./api.ts";
 import { nodeName } from "./cluster.ts";
 import { addressLabel, byId, counted, element, row, show, showText } from "./dom.ts";
-import { showHandlerFailures } from "./message-failures.ts";
+import { showHandlerProblems } from "./message-failures.ts";
 import { Poller } from "./poller.ts";
 
 /** Pauses in milliseconds. Each read makes the node ask all members. */
@@ -15,13 +15,13 @@ let last: readonly NodeProcesses[] = [];
 /** Lists the processes of the members with `--attach`, or hides the section if there is no such member. */
 export const processesPoller = new Poller(async () => {
   try {
-    const { attach, leader = "" } = await call("Status", { askProcesses: true });
+    const { attach, leader = "", handlerGaps = [] } = await call("Status", { askProcesses: true });
     const { nodes = [], shardsWithoutOwner = 0 } = attach ?? {};
     last = nodes;
     showLeadingProcess(leader);
-    showHandlerFailures(nodes);
+    showHandlerProblems(nodes, handlerGaps);
     byId("attached").hidden = attach === undefined;
-    if (attach === undefined) return WITHOUT_ATTACH_MS;
+    if (attach === undefined) return handlerGaps.length > 0 ? EVERY_MS : WITHOUT_ATTACH_MS;
     const ownerless = `${counted(shardsWithoutOwner, "shard")} without an owner: attach a process for keys`;
     showText("processes-note", shardsWithoutOwner === 0 ? "" : ownerless);
     show("processes", ...nodes.flatMap((node) => processRows(node, node.address === leader)));

@@ -1,0 +1,28 @@
+import { create } from "@bufbuild/protobuf";
+import { type HandlerSet, HandlerSetSchema } from "../gen/hedgerow/v1/peer_pb.ts";
+import { trueKeys } from "../portable/true-keys.ts";
+import type { Attachment } from "./attachment.ts";
+
+/** The roles and handlers of an attached process. A standby counts, since it may take over. `now`: by the node's clock. */
+export function attachedHandlers(attachment: Attachment, now: number): HandlerSet {
+  const { process, roles, stateHandlers, attachedAt } = attachment;
+  return create(HandlerSetSchema, {
+    name: process,
+    ageMs: now - attachedAt,
+    roles: trueKeys({
+      keys: roles.owns,
+      leadership: roles.leads,
+      broadcasts: roles.handlesBroadcast,
+    }),
+    handlers: trueKeys({
+      onKey: roles.handlesKey,
+      onSend: roles.handlesSend,
+      onBroadcast: roles.handlesBroadcast,
+    }),
+    states: stateHandlers.prefixes.map((prefix) => ({
+      prefix,
+      handlesAlarm: stateHandlers.alarmTimeoutMs(prefix) !== null,
+      version: stateHandlers.versionOf(prefix) ?? 1,
+    })),
+  });
+}

@@ -1,6 +1,6 @@
 """Charges an order once, unless it is canceled within 15 minutes.
 
-Needs a payment service at port 3000.
+Needs `hedgerow dev`, and a payment service at port 3000.
 """
 
 from dataclasses import dataclass
@@ -8,34 +8,37 @@ from urllib.request import Request, urlopen
 
 import hedgerow
 
+CHARGES = "http://127.0.0.1:3000/charges"
 
+
+@hedgerow.actor("orders/")
 @dataclass
 class Order:
     status: str = "new"
     cents: int = 0
 
-
-def place_or_cancel(order: Order, data: bytes, step: hedgerow.Step) -> None:
-    if order.status == "new" and data.isdigit():
-        order.status, order.cents = "open", int(data)
+    @hedgerow.method
+    def place(self, step: hedgerow.Step, cents: int) -> None:
+        if self.status != "new":
+            raise hedgerow.Rejected(f"order_is_{self.status}")
+        self.status, self.cents = "open", cents
         step.set_alarm(15 * 60)
-    elif order.status == "open" and data == b"cancel":
-        order.status = "canceled"
+
+    @hedgerow.method
+    def cancel(self, step: hedgerow.Step) -> None:
+        if self.status != "open":
+            raise hedgerow.Rejected(f"order_is_{self.status}")
+        self.status = "canceled"
         step.cancel_alarm()
-    else:
-        raise hedgerow.Rejected(f"order_is_{order.status}")
+
+    def on_alarm(self, step: hedgerow.Step) -> None:
+        if self.status == "open":
+            self.status = "charging"  # stored before the first charge, so no cancellation can follow that
+            step.set_alarm(0)
+        elif self.status == "charging":
+            urlopen(Request(CHARGES, b"%d" % self.cents, {"Idempotency-Key": step.key}), timeout=10).close()
+            self.status = "paid"
 
 
-def charge(order: Order, step: hedgerow.Step) -> None:
-    if order.status == "open":
-        order.status = "charging"  # stored before the first charge, so no cancellation can follow that
-        step.set_alarm(0)
-    elif order.status == "charging":
-        request = Request("http://127.0.0.1:3000/charges", str(order.cents).encode(), {"Idempotency-Key": step.key})
-        urlopen(request, timeout=10).close()
-        order.status = "paid"
-
-
-orders = hedgerow.KeyState(Order, on_message=place_or_cancel, on_alarm=charge)
-with hedgerow.attach("http://127.0.0.1:9090", key_states={"orders/": orders}, close_on_signal=True) as node:
+with hedgerow.attach("http://127.0.0.1:9090", actors=[Order], close_on_signal=True) as node:
     node.wait_closed()

@@ -10,41 +10,52 @@ import (
 	"hedgerow/hedgerowtest"
 )
 
-type Door struct{ Open bool }
+type Door struct{ IsOpen bool }
 
-var doors = hedgerow.KeyState[Door]{
-	OnMessage: func(_ context.Context, door *Door, _ []byte, step *hedgerow.Step) ([]byte, error) {
-		door.Open = true
-		step.SetAlarm(20 * time.Second)
-		return nil, nil
-	},
-	OnAlarm: func(_ context.Context, door *Door, _ *hedgerow.Step) error {
-		door.Open = false
-		return nil
-	},
+const Open hedgerow.Action0[Door] = "open"
+
+var doors = hedgerow.ActorHandlers[Door]{
+	Actor:   hedgerow.Actor[Door]{Prefix: "doors/"},
+	Methods: hedgerow.Methods[Door]{Open.Handle((*Door).open)},
+	OnAlarm: (*Door).close,
+}
+
+func (d *Door) open(_ context.Context, step *hedgerow.Step) error {
+	d.IsOpen = true
+	step.SetAlarm(20 * time.Second)
+	return nil
+}
+
+func (d *Door) close(context.Context, *hedgerow.Step) error {
+	d.IsOpen = false
+	return nil
 }
 
 func TestDoorClosesByItsAlarm(t *testing.T) {
-	door := hedgerowtest.NewOfflineKey(t, doors)
-	if _, err := door.Send([]byte("open")); err != nil || !door.State().Open {
-		t.Fatal("the door is not open", err)
+	door := hedgerowtest.NewOfflineActor(t, doors)
+	if err := Open.Call(t.Context(), door); err != nil {
+		t.Fatal(err)
 	}
-	if err := door.RingAlarm(); err != nil || door.State().Open {
+	if err := door.RingAlarm(); err != nil {
+		t.Fatal(err)
+	}
+	if state, err := door.State(t.Context()); err != nil || state.IsOpen {
 		t.Fatal("the door is not closed", err)
 	}
 }
 
 func TestNodeRingsTheAlarm(t *testing.T) {
 	node := hedgerowtest.Start(t)
-	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"doors/": doors}})
+	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{Actors: hedgerow.Actors{doors}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer service.Close()
-	if _, err := service.SendToOwner(t.Context(), "doors/1", []byte("open")); err != nil {
+	door := doors.At(service, "1")
+	if err := Open.Call(t.Context(), door); err != nil {
 		t.Fatal(err)
 	}
-	if err := node.RingAlarm("doors/1"); err != nil {
+	if err := node.RingAlarm(door.Key()); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -11,6 +11,8 @@ const NO_PROGRAMS = ["sh", "sql", "text", "json", "yaml", "nginx", "haproxy", "c
 /** Programs that need more than `testProgram` offers, by page and name, with the test file that runs them. */
 const OTHER_TESTS: Readonly<Record<string, string>> = {
   'clients/go/README.md, "lock"': "test/interop/go-client.test.ts",
+  'docs/guide/actors.md, "auctioneer"': "test/repo/docs/actors.test.ts",
+  'docs/guide/actors.md, "bidder"': "test/repo/docs/actors.test.ts",
   'docs/guide/sidecar.md, "service"': "test/process/sidecar.test.ts",
   'docs/guide/testing.md, "alarms"': "test/interop/test-nodes.test.ts",
   'docs/guide/testing.md, "lost leadership"': "test/interop/test-nodes.test.ts",

@@ -26,6 +26,8 @@ export const Hedgerow = { start: (options) => Library.start({ lease: process.env
 export interface StartOptions {
   /** Another program of the page, in the test's language if the page has that. */
   readonly name?: string;
+  /** The language of that program, in place of the test's. */
+  readonly language?: string;
   /** Replaces the port 3000. */
   readonly port?: number;
   /** Replaces the ports 9090 to 9099, if the test has started a node by other means than `node()`. */
@@ -72,7 +74,7 @@ export class ProgramTest {
 
   /** Starts the program. A program that needs a node also starts `node()`. */
   async start(options: StartOptions = {}): Promise<Process> {
-    const block = this.#blockNamed(options.name);
+    const block = this.#blockNamed(options.name, options.language);
     if (block.language === "go" && options.edit) throw new Error("a Go program cannot be edited");
     let source = options.edit?.(block.source) ?? block.source;
     const needsNode = block.language === "sh" || /:909\d\b/.test(source);
@@ -127,10 +129,10 @@ export class ProgramTest {
     expect([hasStopped ? 0 : end, program.stderr]).toEqual([0, ""]);
   }
 
-  #blockNamed(name: string | undefined): CodeBlock {
+  #blockNamed(name: string | undefined, wanted = this.language): CodeBlock {
     if (name === undefined) return this.block;
     const named = programsOf(this.block.page).filter((block) => block.name === name);
-    const found = named.find(({ language }) => language === this.language) ?? named[0];
+    const found = named.find(({ language }) => language === wanted) ?? named[0];
     if (found === undefined) throw new Error(`${this.block.page} has no program ${name}`);
     return found;
   }

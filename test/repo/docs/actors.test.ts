@@ -1,0 +1,202 @@
+// The programs of the guide on durable actors.
+import { expect, test } from "bun:test";
+import { cp } from "node:fs/promises";
+import { join } from "node:path";
+import { connect, textOf } from "../../../src/client/index.ts";
+import { atEnd } from "../../kit/at-end.ts";
+import { PROGRAM } from "../../kit/cli/process-kit.ts";
+import { serve, startDev } from "../../kit/cli/serve-kit.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { programsOf } from "./examples.ts";
+import { blocksOf, ROOT } from "./manual.ts";
+import { type ProgramTest, type StartOptions, testProgram } from "./test-program.ts";
+
+const PAGE = "docs/guide/actors.md";
+const START_MS = 60_000;
+const LANGUAGES = ["python", "js", "go"];
+
+/** Puts the auction's modules beside the programs that import them. */
+async function copyAuction({ folder }: ProgramTest): Promise<void> {
+  for (const file of ["auction.py", "auction.mjs"])
+    await cp(join(ROOT, "examples/actors", file), join(folder, file));
+}
+
+function clientOf(url: string) {
+  const cluster = connect(url, { timeoutMs: START_MS });
+  atEnd(() => cluster.close());
+  const call = async (key: string, method: string, ...args: unknown[]) =>
+    JSON.parse(textOf(await cluster.sendToOwner(key, JSON.stringify({ method, args }))));
+  const read = async (key: string) => JSON.parse((await cluster.getEntry(key))?.value ?? "null");
+  /** Makes the key's alarm due, in place of a wait. */
+  const makeDue = (key: string) => cluster.put(`__alarms/${key}`, JSON.stringify({ at: 0 }));
+  return { cluster, call, read, makeDue };
+}
+
+/** Starts a node with the page's flag for a prefix, and the program beside it. */
+async function startPod(page: ProgramTest, prefix: string, options: StartOptions = {}) {
+  const { url } = await serve(page.folder, ["--state-prefix", prefix]);
+  await page.start({ url, ...options });
+  return { url, ...clientOf(url) };
+}
+
+test("no line of the auction's programs encodes, decodes or dispatches", () => {
+  const programs = programsOf(PAGE).filter(({ name }) => /^(auction|bidder)/.test(name ?? ""));
+  expect(programs).toHaveLength(3 * LANGUAGES.length);
+  for (const { source } of programs)
+    expect(source).not.toMatch(/json[.\n"]|[ed][ne]code|marshal|textOf|bytes?\b|switch|match /i);
+});
+
+testProgram(
+  PAGE,
+  "auction",
+  "on a plain dev, it takes a bid, refuses one and closes, for bidders of all languages",
+  async (page) => {
+    await copyAuction(page);
+    const [url, otherUrl] = await startDev(page.folder, PROGRAM);
+    const auctioneer = await page.start({ name: "auctioneer", url });
+    const { call, read } = clientOf(otherUrl);
+    const failure = (...given: Parameters<typeof call>) => failureOf(call(...given));
+    await until("the auctioneer serves", async () => {
+      const error = (await failure("auctions/0", "bid", "ann", 1)) as { code: string };
+      return error.code === "rejected";
+    });
+    const wrongCalls = [["bid", "ann", "lots"], ["bid", "ann"], ["close"]] as const;
+    expect(
+      await Promise.all(wrongCalls.map(([name, ...args]) => failure("auctions/0", name, ...args))),
+    ).toMatchObject(
+      ["invalid_call", "invalid_call", "unknown_method"].map((code) => ({
+        rejection: { code: `hedgerow.${code}` },
+      })),
+    );
+    expect(await read("auctions/0")).toBeNull();
+
+    const outputs = await Promise.all(
+      LANGUAGES.map((language) => page.run({ name: "bidder", language, url, args: [language] })),
+    );
+    const lines = "price 10\nrefused: too_low\nopen 10 ann\nclosed 10 ann\n";
+    expect(outputs).toEqual(LANGUAGES.map(() => lines));
+    await page.stop(auctioneer);
+  },
+);
+
+testProgram(
+  PAGE,
+  "auctioneer",
+  "with the library, an auction continues after its owner's stop",
+  async (page) => {
+    await copyAuction(page);
+    const node = await page.node({ shards: 251, state: "viewer" });
+    for (const [method, ...args] of [
+      ["open", 3_600],
+      ["bid", "ann", 10],
+    ]) {
+      const pod = await page.startAsLibrary({}, (source) =>
+        source.replace(", closeOnSignal: true", ""),
+      );
+      await node.sendToOwner("auctions/7", JSON.stringify({ method, args }), {
+        timeoutMs: START_MS,
+      });
+      pod.child.kill("SIGTERM");
+      await pod.ended();
+    }
+    const state = JSON.parse(`${(await node.getEntry("auctions/7"))?.value}`);
+    expect(state).toMatchObject({ status: "open", price: 10, bidder: "ann" });
+  },
+  "js",
+);
+
+testProgram(PAGE, "call", "opens an auction, and a second time exits with 3", async (page) => {
+  await copyAuction(page);
+  const { url, call } = await startPod(page, "auctions/", { name: "auctioneer", language: "js" });
+  await call("auctions/1", "open", 60); // waits for the service
+  const edit = (source: string) => source.replace("[60]", "[3600]");
+  expect(await page.run({ url, edit })).toMatch(/"status":"open","price":0,.*auctions\/7/s);
+  const again = await page.start({ url, edit: (source) => `${source.split("\n")[0]} --json` });
+  expect(await again.ended()).toBe(3);
+  expect(again.stderr).toBe("hedgerow send: already_open (rejected)\n");
+  expect(JSON.parse(again.stdout)).toEqual({ rejection: { code: "already_open", text: "" } });
+});
+
+testProgram(
+  PAGE,
+  "orders",
+  "repeats a charge with its key, and refuses a late cancellation",
+  async (page) => {
+    const charges: string[] = [];
+    let isDown = true;
+    const payments = Bun.serve({
+      port: 0,
+      hostname: "127.0.0.1",
+      async fetch(request) {
+        const status = isDown ? 503 : 200;
+        charges.push(`${request.headers.get("idempotency-key")} ${await request.text()}`);
+        return new Response("", { status });
+      },
+    });
+    atEnd(() => payments.stop(true));
+    const { call, read, makeDue } = await startPod(page, "orders/", {
+      port: Number(payments.port),
+    });
+    await call("orders/1", "place", 500);
+    await call("orders/1", "cancel");
+    expect(await read("__alarms/orders/1")).toBeNull();
+
+    await call("orders/2", "place", 700);
+    await makeDue("orders/2");
+    await until("the first charge", () => charges.length > 0, START_MS);
+    expect(await failureOf(call("orders/2", "cancel"))).toMatchObject({
+      rejection: { code: "order_is_charging" },
+    });
+    isDown = false;
+    await until(
+      "the order is paid",
+      async () => (await read("orders/2")).status === "paid",
+      START_MS,
+    );
+    expect(charges.length).toBeGreaterThan(1);
+    expect(new Set(charges)).toEqual(new Set(["orders/2 700"]));
+  },
+);
+
+testProgram(PAGE, "rate limit", "admits the limit, and cleans up", async (page) => {
+  // A longer window, since a busy machine may need a minute.
+  const edit = (source: string) => source.replace(/\b60\b/g, "3600").replace("100", "5");
+  const { call, read, makeDue } = await startPod(page, "limits/", { edit });
+  const admit = () =>
+    call("limits/acme", "admit").then(
+      () => "admitted",
+      (error) => error.rejection?.code,
+    );
+  const results = await Promise.all(Array.from({ length: 7 }, admit));
+  expect(results.toSorted()).toEqual([
+    ...Array(5).fill("admitted"),
+    "rate_limited",
+    "rate_limited",
+  ]);
+  await makeDue("limits/acme");
+  await until("the window is deleted", async () => (await read("limits/acme")) === null, START_MS);
+  expect(await admit()).toBe("admitted");
+});
+
+testProgram(PAGE, "shows", "a state of version 1 keeps its sum", async (page) => {
+  const { cluster, call, read } = await startPod(page, "shows/");
+  await cluster.put("shows/7", JSON.stringify({ revenue: 500 }));
+  expect(await call("shows/7", "sell", 20)).toBe(520);
+  expect(await read("shows/7")).toEqual({ __hedgerow_version: 2, takings: 520 });
+});
+
+testProgram(PAGE, "two clusters", "each service serves all its keys", async (page) => {
+  await copyAuction(page);
+  const { source = "" } = blocksOf(PAGE).find(({ name }) => name === "two clusters") ?? {};
+  const [first = [], second = []] = Array.from(source.matchAll(/serve (.*?) +#/g), ([, flags]) =>
+    `${flags}`.split(" "),
+  );
+  const [auctions, orders] = [await serve(page.folder, first), await serve(page.folder, second)];
+  await page.start({ name: "auctioneer", language: "js", url: auctions.url });
+  await page.start({ name: "orders", url: orders.url });
+  const [auctionClient, orderClient] = [clientOf(auctions.url), clientOf(orders.url)];
+  for (let n = 0; n < 10; n++) {
+    expect(await auctionClient.call(`auctions/${n}`, "open", 60)).toBeNull();
+    expect(await orderClient.call(`orders/${n}`, "place", 500)).toBeNull();
+  }
+});

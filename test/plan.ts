@@ -128,7 +128,12 @@ const SLOW_SIBLINGS = [
 const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
 const LOST_WRITES = "test/unit/node/postgres/lost-writes.test.ts";
 const RESTORES = "test/repo/docs/restore.test.ts";
-const STATE_TRIAL = inFolder("interop", "state-{trial,controls,neighbors}", "late-bids");
+const STATE_TRIAL = inFolder(
+  "interop",
+  "state-{trial,controls,neighbors}",
+  "late-bids",
+  "migration",
+);
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [

@@ -68,7 +68,7 @@ func (handlers stateHandlers) declaration() *pb.StateHandlers {
 		h := handlers[prefix]
 		timeoutMs := uint32((h.alarmTimeout + time.Millisecond - 1) / time.Millisecond)
 		declared.Handlers = append(declared.Handlers, &pb.StateHandler{
-			Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs, MaxConcurrentAlarms: h.maxAlarms, Version: h.version,
+			Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs, MaxConcurrentAlarms: &h.maxAlarms, Version: &h.version,
 		})
 	}
 	return declared

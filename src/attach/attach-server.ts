@@ -103,7 +103,7 @@ export class AttachServer {
       named,
       named.length > 0 ? this.#statePrefixes() : [],
     );
-    for (const { prefix, version } of named) {
+    for (const { prefix, version = 1 } of named) {
       const refusal = olderMemberError(prefix, version, this.node.members());
       if (refusal !== null) throw refusal;
     }

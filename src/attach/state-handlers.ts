@@ -17,7 +17,13 @@ export class ProcessStateHandlers {
 
   /** Throws `invalid_argument`, and `not_found` for a prefix that `statePrefixes` lacks. */
   constructor(handlers: readonly StateHandler[], statePrefixes: readonly string[]) {
-    for (const { prefix, handlesAlarm, alarmTimeoutMs, version, maxConcurrentAlarms } of handlers) {
+    for (const {
+      prefix,
+      handlesAlarm,
+      alarmTimeoutMs,
+      version,
+      maxConcurrentAlarms = 0,
+    } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
       const name = JSON.stringify(prefix);
       if (this.has(prefix))

@@ -9858,10 +9858,10 @@ type StateHandler struct {
 	HandlesAlarm bool `protobuf:"varint,2,opt,name=handles_alarm,json=handlesAlarm,proto3" json:"handles_alarm,omitempty"`
 	// Milliseconds after which an alarm's attempt is canceled, and counts as failed. 0: 30,000.
 	AlarmTimeoutMs uint32 `protobuf:"varint,3,opt,name=alarm_timeout_ms,json=alarmTimeoutMs,proto3" json:"alarm_timeout_ms,omitempty"`
-	// Version of the handler's states. 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
-	Version uint32 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
-	// Maximum alarms of the prefix that run at once in the process. 0: the node's default.
-	MaxConcurrentAlarms uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3" json:"max_concurrent_alarms,omitempty"`
+	// Version of the handler's states. Absent or 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
+	Version *uint32 `protobuf:"varint,4,opt,name=version,proto3,oneof" json:"version,omitempty"`
+	// Maximum alarms of the prefix that run at once in the process. Absent or 0: the node's default.
+	MaxConcurrentAlarms *uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3,oneof" json:"max_concurrent_alarms,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -9918,15 +9918,15 @@ func (x *StateHandler) GetAlarmTimeoutMs() uint32 {
 }
 
 func (x *StateHandler) GetVersion() uint32 {
-	if x != nil {
-		return x.Version
+	if x != nil && x.Version != nil {
+		return *x.Version
 	}
 	return 0
 }
 
 func (x *StateHandler) GetMaxConcurrentAlarms() uint32 {
-	if x != nil {
-		return x.MaxConcurrentAlarms
+	if x != nil && x.MaxConcurrentAlarms != nil {
+		return *x.MaxConcurrentAlarms
 	}
 	return 0
 }
@@ -12264,13 +12264,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12A\n" +
 	"\x0estate_handlers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\"F\n" +
 	"\rStateHandlers\x125\n" +
-	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xc3\x01\n" +
+	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xf3\x01\n" +
 	"\fStateHandler\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n" +
 	"\rhandles_alarm\x18\x02 \x01(\bR\fhandlesAlarm\x12(\n" +
-	"\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x18\n" +
-	"\aversion\x18\x04 \x01(\rR\aversion\x122\n" +
-	"\x15max_concurrent_alarms\x18\x05 \x01(\rR\x13maxConcurrentAlarms\"\xa0\x03\n" +
+	"\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n" +
+	"\aversion\x18\x04 \x01(\rH\x00R\aversion\x88\x01\x01\x127\n" +
+	"\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01B\n" +
+	"\n" +
+	"\b_versionB\x18\n" +
+	"\x16_max_concurrent_alarms\"\xa0\x03\n" +
 	"\x0eAttachResponse\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -13044,6 +13047,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[152].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[153].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[158].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[162].OneofWrappers = []any{}

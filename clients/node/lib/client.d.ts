@@ -6022,17 +6022,17 @@ type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
      */
     alarmTimeoutMs: number;
     /**
-     * Version of the handler's states. 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
+     * Version of the handler's states. Absent or 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
      *
-     * @generated from field: uint32 version = 4;
+     * @generated from field: optional uint32 version = 4;
      */
-    version: number;
+    version?: number | undefined;
     /**
-     * Maximum alarms of the prefix that run at once in the process. 0: the node's default.
+     * Maximum alarms of the prefix that run at once in the process. Absent or 0: the node's default.
      *
-     * @generated from field: uint32 max_concurrent_alarms = 5;
+     * @generated from field: optional uint32 max_concurrent_alarms = 5;
      */
-    maxConcurrentAlarms: number;
+    maxConcurrentAlarms?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StateHandler.

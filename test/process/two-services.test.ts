@@ -82,7 +82,7 @@ describeOnStores("two services", (kind) => {
         };
         await until(`${key} is trimmed`, isTrimmed, TRIMMED_MS);
       }
-      const { value } = (await client.getEntry(`${name}/0`))!;
+      const { value = "" } = (await client.getEntry(`${name}/0`)) ?? {};
       expect(JSON.parse(value)).toEqual({ messages: 1, alarms: 1 });
     }
   }, 900_000);

@@ -79,7 +79,8 @@ export function withErasures(
   const byDepth = floors.levels.map(({ folders }) => new Map(folders));
   for (const { key, timestamp } of tombstones) {
     for (const [depth, folder] of foldersOf(key).entries()) {
-      const folders = (byDepth[depth] ??= new Map());
+      const folders = byDepth[depth] ?? new Map<number, number>();
+      byDepth[depth] = folders;
       folders.set(folder, Math.max(timestamp, folders.get(folder) ?? 0));
     }
   }

@@ -44,7 +44,8 @@ test("50 alarms that are set one by one cost a scan in 5 s, and each fires on ti
   story.pass(1_000);
   expect(scans).toBeLessThanOrEqual(Math.ceil((story.now - from) / 5_000));
   expect(story.rings).toHaveLength(25);
-  for (const [i, { at }] of story.rings.entries()) expect(at - times[2 * i]!).toBeWithin(-50, 150);
+  for (const [i, { at }] of story.rings.entries())
+    expect(at - (times[2 * i] as number)).toBeWithin(-50, 150);
   expect(story.counts()).toEqual({ pending: 25, late: 0, failed: 0, partial: false });
 });
 

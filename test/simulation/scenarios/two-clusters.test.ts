@@ -3,6 +3,7 @@ import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { prefixSettingName } from "../../../src/keys/state-prefixes/prefix-setting.ts";
 import { settingRow } from "../../../src/store/reserved-names.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
 import { MINUTE_MS } from "./lifetime-kit.ts";
 import { type StateStory, TRIMMED_MS, twoStateClusters } from "./state-history-kit.ts";
 import { Watcher } from "./watcher.ts";
@@ -15,10 +16,10 @@ afterEach(() => expect(story.wrong).toEqual([]));
 /** The leaders of both clusters, with these state prefixes. */
 function start(...prefixes: string[]) {
   story = twoStateClusters();
-  const [first, second] = story.cluster.nodes;
+  const nodes = story.cluster.nodes as [SimulatedNode, SimulatedNode];
   for (const [i, prefix] of prefixes.entries())
-    story.value(story.cluster.nodes[i]!.core.log.statePrefixes.add(prefix));
-  return [first!, second!] as const;
+    story.value((nodes[i] as SimulatedNode).core.log.statePrefixes.add(prefix));
+  return nodes;
 }
 
 function storePrefixes(lock: string, text: string) {
@@ -58,7 +59,7 @@ test("a reader at the other cluster skips trimmed versions of a key, and its lis
   const resumed = new Watcher(second, "a", "games/2");
   story.pass(1_000);
   expect([resumed.error, resumed.values]).toEqual([null, ["c"]]);
-  expect(story.outcome(list(nextPageToken!)).error?.code).toBe("expired");
+  expect(story.outcome(list(nextPageToken as string)).error?.code).toBe("expired");
 });
 
 test("a prefix that overlaps another cluster's is refused, also before that cluster's first leader", () => {

@@ -83,7 +83,9 @@ test("deleted states, expired keys, purges and keepVersions spare other cursors 
   expect(["app/audit/", "usage:"].map((prefix) => resume(node, prefix))).toEqual(["", ""]);
   for (const prefix of ["app/", "app/sessions/1", "games/", "user:"])
     expect(resume(node, prefix)).toBe("expired");
-  expect(story.value(list(first.nextPageToken!)).entries).toMatchObject([{ key: "app/audit/2" }]);
+  expect(story.value(list(first.nextPageToken as string)).entries).toMatchObject([
+    { key: "app/audit/2" },
+  ]);
   expect(JSON.stringify(story.cluster.database.logRows())).not.toMatch(/alice|user:/);
 
   story = new StateStory({ retention: { keepVersions: 1, keepAgeMs: null } }, { nodes: 1 });

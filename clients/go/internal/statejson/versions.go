@@ -75,10 +75,10 @@ func (v Versions) migrate(text string, from int) (string, error) {
 		return "", err
 	}
 	if state == nil {
-		return "", errors.New("Migrate has returned a nil map")
+		return "", errors.New("it has returned a nil map")
 	}
 	if _, found := state[versionField]; found {
-		return "", errors.New("Migrate has set the reserved field " + versionField)
+		return "", errors.New("it has set the reserved field " + versionField)
 	}
 	return encode(state)
 }

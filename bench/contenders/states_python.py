@@ -1,4 +1,4 @@
-"""The service of `bench states`: `states_python.py threads steps|recipe URL`. state-cluster.ts has its messages."""
+"""The service of `bench states`: `states_python.py threads steps|recipe|methods|decoding URL`. state-cluster.ts has its messages."""
 
 import base64
 import json
@@ -48,6 +48,48 @@ def serve_steps(url: str) -> None:
         node.wait_closed()
 
 
+def serve_methods(url: str) -> None:
+    @hedgerow.actor("games/")
+    @dataclass
+    class GameActor(Game):
+        @hedgerow.method
+        def where(self, step: hedgerow.Step) -> str:
+            return url
+
+        @hedgerow.method
+        def fill(self, step: hedgerow.Step, count: int) -> int:
+            self.notes = random_notes(count)
+            self.turns += 1
+            return self.turns
+
+        @hedgerow.method
+        def move(self, step: hedgerow.Step, player: str, turns: int) -> int:
+            self.player = player
+            self.turns += turns
+            return self.turns
+
+    with hedgerow.attach(url, actors=[GameActor]) as node:
+        node.wait_closed()
+
+
+def serve_decoding(url: str) -> None:
+    """Takes the calls of `serve_methods`, and checks none of their arguments."""
+
+    def play(game: Game, data: bytes, step: hedgerow.Step) -> str:
+        call = json.loads(data)
+        if call["method"] == "where":
+            return json.dumps(url)
+        if call["method"] == "fill":
+            game.notes, turns = random_notes(*call["args"]), 1
+        else:
+            game.player, turns = call["args"]
+        game.turns += turns
+        return json.dumps(game.turns)
+
+    with hedgerow.attach(url, key_states={"games/": hedgerow.KeyState(Game, on_message=play)}) as node:
+        node.wait_closed()
+
+
 def serve_recipe(url: str) -> None:
     """The recipe of docs/guide/owners.md, with the JSON of a `Game` in place of its counter."""
     games: dict[str, tuple[str, dict[str, Any], str]] = {}
@@ -81,4 +123,5 @@ def serve_recipe(url: str) -> None:
 
 if __name__ == "__main__":
     _, handlers, node_url = sys.argv[1:]
-    {"steps": serve_steps, "recipe": serve_recipe}[handlers](node_url)
+    services = {"steps": serve_steps, "recipe": serve_recipe, "methods": serve_methods, "decoding": serve_decoding}
+    services[handlers](node_url)

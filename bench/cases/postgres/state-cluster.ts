@@ -6,6 +6,8 @@
 // - `fill COUNT` is a move that also stores that many notes of 60 B.
 // - `alarm TIME` is a move that also sets the alarm, in milliseconds since the epoch. The recipe has no alarms.
 // - `where` replies with the URL of the service's node.
+//
+// The services `methods` and `decoding` get `where`, `fill COUNT` and `move PLAYER TURNS` as the JSON of an actor's calls.
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import type { Subprocess } from "bun";
@@ -33,8 +35,11 @@ export interface StateClusterOptions {
   readonly binary: string;
   /** URL of the database. */
   readonly store: string;
-  /** `recipe`: a plain handler keeps and stores the games, and the nodes have no state prefix. */
-  readonly handlers: "steps" | "recipe";
+  /**
+   * `recipe`: a plain handler keeps and stores the games, and the nodes have no state prefix. `methods`: a typed actor.
+   * `decoding`: steps that decode that actor's calls by hand.
+   */
+  readonly handlers: "steps" | "recipe" | "methods" | "decoding";
   /** Default: that of the nodes. */
   readonly lease?: string;
 }
@@ -46,7 +51,10 @@ export class StateCluster implements AsyncDisposable {
   readonly #clients: ReadonlyMap<Node, HedgerowClient>;
   #sent = 0;
 
-  private constructor(readonly cluster: Cluster) {
+  private constructor(
+    readonly cluster: Cluster,
+    private readonly format: "text" | "json",
+  ) {
     const { nodes } = cluster;
     this.#clients = new Map(nodes.map((node) => [node, createClient({ addresses: node.url })]));
   }
@@ -56,9 +64,12 @@ export class StateCluster implements AsyncDisposable {
     const { binary, store, handlers, lease = "" } = options;
     const program = await buildService(repository);
     const flags = ["--store", store, "--attach", "--shards", `${SHARDS}`];
-    if (handlers === "steps") flags.push("--state-prefix", GAMES);
+    if (handlers !== "recipe") flags.push("--state-prefix", GAMES);
     await using stack = new AsyncDisposableStack();
-    const started = stack.use(new StateCluster(await Cluster.start({ binary, flags, lease })));
+    const format = handlers === "methods" || handlers === "decoding" ? "json" : "text";
+    const started = stack.use(
+      new StateCluster(await Cluster.start({ binary, flags, lease }), format),
+    );
     process.once("exit", started.#killNodes);
     await started.cluster.settled();
     for (const { url } of started.cluster.nodes) started.#startService([...program, handlers, url]);
@@ -79,9 +90,11 @@ export class StateCluster implements AsyncDisposable {
 
   /** Sends through the living nodes in turn, and returns the reply. */
   async send(key: string, message: string): Promise<string> {
-    const request = { key, data: Buffer.from(message) };
+    const isJson = this.format === "json";
+    const request = { key, data: Buffer.from(isJson ? callOf(message) : message) };
     const { data } = await this.nextClient().sendToOwner(request, { timeoutMs: PATIENCE_MS });
-    return Buffer.from(data).toString();
+    const reply = Buffer.from(data).toString();
+    return isJson ? String(JSON.parse(reply)) : reply;
   }
 
   /** Returns a key that begins with `stem`, and that the node owns. */
@@ -129,6 +142,14 @@ export class StateCluster implements AsyncDisposable {
       if (!this.rings.has(key)) this.rings.set(key, Number(time));
     });
   }
+}
+
+function callOf(message: string): string {
+  const [method, ...words] = message.split(" ");
+  return JSON.stringify({
+    method,
+    args: words.map((word) => (/^\d+$/.test(word) ? Number(word) : word)),
+  });
 }
 
 /** Calls `handle` for each item, with this many calls at a time. */

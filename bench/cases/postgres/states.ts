@@ -34,6 +34,8 @@ import { startPostgres } from "./server.ts";
 
 const STEP = "step";
 const RECIPE = "recipe";
+const METHOD = "method";
+const BY_HAND = "by hand";
 const ALARMS = "hedgerow";
 /** Under full load a stall must not move keys, since that fails the round. */
 const LEASE = "60s";
@@ -61,7 +63,7 @@ function onCluster(
 ): Contender {
   return {
     name,
-    role: handlers === "steps" ? "ours" : "peer",
+    role: handlers === "steps" || handlers === "methods" ? "ours" : "peer",
     async start() {
       await using stack = new AsyncDisposableStack();
       const server = stack.use(await startPostgres());
@@ -98,7 +100,7 @@ interface StepLoad {
   readonly title: string;
   readonly keys: number;
   readonly senders: number;
-  readonly verb: "move" | "alarm" | "read";
+  readonly verb: "move" | "move o 1" | "alarm" | "read";
   /** Notes of 60 B in each state. */
   readonly notes?: number;
   /** Maximum ratio of a step's processor time to the recipe's. */
@@ -160,6 +162,20 @@ function stepCase(load: StepLoad): Case {
       onCluster(RECIPE, "recipe", (bed) => prepareSteps(bed, load)),
     ],
     targets: load.bound === undefined ? [] : [atMostTimes(STEP, load.bound, RECIPE, "cpuUs")],
+  };
+}
+
+/** Compares a typed method with a step that decodes the same JSON by hand. */
+function methodCase(): Case {
+  const load: StepLoad = { title: "a method", keys: 500, senders: 64, verb: "move o 1" };
+  return {
+    ...stepCase(load),
+    baseline: BY_HAND,
+    contenders: [
+      onCluster(METHOD, "methods", (bed) => prepareSteps(bed, load)),
+      onCluster(BY_HAND, "decoding", (bed) => prepareSteps(bed, load)),
+    ],
+    targets: ["cpuUs", "servicesUs"].map((key) => atMostTimes(METHOD, 1.15, BY_HAND, key)),
   };
 }
 
@@ -230,6 +246,7 @@ export const benchmark: Benchmark = {
   summary: "steps against the guide's recipe, and alarms: three nodes with Python services",
   cases: [
     ...STEP_LOADS.map(stepCase),
+    methodCase(),
     {
       title: "an alarm's delay",
       metrics: [

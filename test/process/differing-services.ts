@@ -14,7 +14,7 @@ const SERVICE = `
 
 export const STATE_FLAGS = [
   "--shards",
-  "7",
+  "251",
   "--state-prefix",
   "orders/",
   "--state-prefix",

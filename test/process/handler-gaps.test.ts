@@ -71,21 +71,15 @@ test("two services on one node are named, although one only stands by", async ()
 
 test("a rollout of a prefix or a version is only a note, in the library and behind --on-key", async () => {
   const folder = await testFolder();
+  using service = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json({}) });
   const store = `sqlite:${join(folder, "cluster.db")}`;
-  const flags = [
-    "--on-key",
-    "http://127.0.0.1:1/",
-    "--state-version",
-    "orders/=2",
-    "--store",
-    store,
-  ];
+  const flags = ["--on-key", service.url.href, "--state-version", "orders/=2", "--store", store];
   const node = await serve(folder, [...STATE_FLAGS, ...flags]);
   const program = await start({
     store,
     address: "127.0.0.1:0",
     lease: "60s",
-    shards: 7,
+    shards: 251,
     keyStates: { "orders/": keyState({ initial: {}, onMessage() {}, onAlarm() {} }) },
     logger: silentLogger,
   });

@@ -20,14 +20,17 @@ const REMOVALS: Record<string, (writer: LogWriter) => Promise<unknown>> = {
   "the largest transaction": (writer) => writer.transact({ delete: [...OTHERS, KEY] }),
 };
 
-test.each(Object.keys(REMOVALS))("after %s and a put, a cached key's alarm never fires", (name) => {
-  const story = new StepStory();
-  story.send("move alarm:1000");
-  story.value(REMOVALS[name]!(story.client.core.log.writer));
-  story.put(NEW_GAME);
-  story.pass(3_000);
-  expect([story.handlers.attempts, story.game, story.alarm]).toEqual([[], NEW_GAME, null]);
-});
+test.each(Object.entries(REMOVALS))(
+  "after %s and a put, a cached key's alarm never fires",
+  (_, remove) => {
+    const story = new StepStory();
+    story.send("move alarm:1000");
+    story.value(remove(story.client.core.log.writer));
+    story.put(NEW_GAME);
+    story.pass(3_000);
+    expect([story.handlers.attempts, story.game, story.alarm]).toEqual([[], NEW_GAME, null]);
+  },
+);
 
 test("a put that does not wait for the delete gets no old alarm", () => {
   const story = new StepStory();

@@ -26,6 +26,8 @@ const CONFIRM_MS = 1_000;
 const HAND_OVER_MS = 2_000;
 /** Milliseconds for which a stopping node waits for each of its calls to the store. */
 const STOP_CALL_MS = 2_000;
+/** Number of nodes that notify all others of a silent session's end. Each node also finds that session by itself. */
+const NOTIFIERS = 2;
 
 /** Counts of a node's shards. */
 export interface ShardStats {
@@ -407,7 +409,8 @@ export class ShardHolder {
     if (silent.length === 0) return;
     await store.end(silent, { timeoutMs: timing.leaseMs });
     await this.#session.refresh();
-    this.#notifyOthers();
+    const rank = this.#addresses.filter((address) => address < this.#self.address).length;
+    if (rank < NOTIFIERS) this.#notifyOthers();
   }
 
   async #releaseShards(): Promise<void> {

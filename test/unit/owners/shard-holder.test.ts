@@ -123,7 +123,7 @@ testSeeds(
 
 test.each([
   ["deadline", [1]],
-  ["patience", [2]],
+  ["patience", [62]],
 ] as const)("control: a shard has two owners if nodes break the rule '%s'", (broken, seeds) => {
   expectFound(seeds, (seed) => chaos(seed, broken).violations, /: \d+ has /);
 });

@@ -24,9 +24,9 @@ from .grant import Grant
 from .handler_call import Handler, current_callers
 from .process import AttachedProcess, AttachWait
 from .runners import HandlerRunner
-from .task_runner import TaskRunner
 from .sigterm import handling_sigterm
 from .step_handlers import StepHandler, step_handlers_of
+from .task_runner import TaskRunner
 from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
 
 _KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROADCAST, "on_key": pb.DeliveryKind.KEY}

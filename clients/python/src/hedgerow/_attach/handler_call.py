@@ -110,7 +110,7 @@ class HandlerCall:
             self._timer = Timer(seconds, self.cancel)
 
     def invoke(self, lost: Any) -> object:
-        """Calls the handler, unless the grant is lost or the call has waited too long. It runs on the handler's thread."""
+        """Calls the handler, on its thread, unless the grant is lost or the call has waited too long."""
         delivery, grant, timeout = self.delivery, self.grant, self.timeout
         if grant is not None and (now() >= self._start_by or self.lost.is_set()):
             return None

@@ -62,8 +62,9 @@ class TaskRunner:
                 asyncio.get_running_loop().call_soon(on_end, None, asyncio.CancelledError())
 
         job, name = _Job(function, on_end), kind.name if kind.is_alarm else ""
-        if (queue := self._queues.get(name)) is None:
-            queue = self._queues[name] = OrderedDict()
+        if name not in self._queues:
+            self._queues[name] = OrderedDict()
+        queue = self._queues[name]
         queue[job] = None
         if not self._is_pausing:
             self._create_task()

@@ -65,5 +65,5 @@ function checkWanted({ key, heldForMs, signal }: KeyContext): void {
 /** The code is that of an attached process's refusal. The attempt does not count. */
 function alarmPostponedError(): HedgerowError {
   const problem = "the alarm is postponed, since other handlers block the event loop";
-  return new HedgerowError("moved", `${problem}: shorten them, or lower maxConcurrentAlarms`);
+  return new HedgerowError("overloaded", `${problem}: shorten them, or lower maxConcurrentAlarms`);
 }

@@ -47,14 +47,14 @@ test("overdue alarms block the event loop: it turns between them, the node keeps
 
 test("handlers that have waited for a blocking one may reuse the buffer of their replies", async () => {
   const buffer = new Uint8Array(1);
-  const onKey = (data: Uint8Array) => {
+  const onSend = (data: Uint8Array) => {
     if (textOf(data) === "a") Bun.sleepSync(50);
     buffer.set(data);
     return buffer;
   };
-  const node = await start({ ...(await sharedOptions()), onKey });
-  const keys = [..."abcdef"];
-  await Promise.all(keys.map((key) => node.sendToOwner(key, "-", CALL)));
-  const replies = await Promise.all(keys.map((key) => node.sendToOwner(key, key, CALL)));
-  expect(replies.map((reply) => textOf(reply))).toEqual(keys);
+  const node = await start({ ...(await sharedOptions()), onSend });
+  const texts = [..."abcdef"];
+  await node.send("-", CALL);
+  const replies = await Promise.all(texts.map((text) => node.send(text, CALL)));
+  expect(replies.map((reply) => textOf(reply))).toEqual(texts);
 });

@@ -6,6 +6,7 @@ import { RELEASE_DD91C41B } from "../kit/released.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { expectSymptom } from "./client-trial/expect-symptom.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
+import type { StepDefect } from "./state-trial/control-node.ts";
 import { STATE_DRIVERS } from "./state-trial/drivers.ts";
 import {
   blockingAlarms,
@@ -16,6 +17,10 @@ import {
 import { NeighborScene } from "./state-trial/neighbor-scene.ts";
 
 const TIMEOUT_MS = 600_000;
+const SHARED_BLAME = {
+  program: join(import.meta.dir, "state-trial/control-node.ts"),
+  env: { TEST_DEFECT: "shared blame for a crash" satisfies StepDefect },
+};
 const FAULTS = {
   "400 alarms hang: messages and another prefix's alarm run": hangingAlarms,
   "200 overdue alarms block: the process keeps its keys, and runs each once": blockingAlarms,
@@ -49,11 +54,21 @@ POSTGRES.describe("an alarm's neighbors", () => {
       `control: ${driver}, and a node that blames all alarms for a crash: the checks find it`,
       () =>
         expectSymptom(/^healthy alarm failed/m, async () =>
-          crashingAlarm(await NeighborScene.start(commandOf(driver), "shared blame for a crash")),
+          crashingAlarm(await NeighborScene.start(commandOf(driver), SHARED_BLAME)),
         ),
       TIMEOUT_MS,
     );
   }
+
+  test(
+    "a node of 0.6.0 takes back the alarms that get no thread, without a hot loop",
+    async () => {
+      const program = await RELEASE_DD91C41B.extract(await temporaryFolder());
+      const scene = await NeighborScene.start(commandOf("Python with threads"), { program });
+      expect(await hangingAlarms(scene), scene.trial.report).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
 
   test.each([
     ["Python with threads", /^no room for a message/m, hangingAlarms],

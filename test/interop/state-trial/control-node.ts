@@ -22,6 +22,10 @@ export type StepDefect = keyof typeof DEFECTS | typeof SHARED_BLAME;
 
 const defect = process.env.TEST_DEFECT as StepDefect;
 if (defect === SHARED_BLAME)
-  DecidingAttempts.prototype.tryAcquire = async () => new DisposableStack();
+  Object.assign(DecidingAttempts.prototype, {
+    tryAcquire: async () => new DisposableStack(),
+    isolate: () => true,
+    shareAfterWindows() {},
+  } satisfies Partial<DecidingAttempts>);
 else Object.assign(prototype, DEFECTS[defect]);
 await import("../../../src/main.ts");

@@ -43,7 +43,8 @@ key_states = {
     )
     for prefix, timeout in ALARM_TIMEOUTS.items()
 }
-with hedgerow.attach(sys.argv[2], key_states=key_states) as node:
+# With the default number of threads, the node's limits alone would leave room for messages.
+with hedgerow.attach(sys.argv[2], key_states=key_states, max_handler_threads=64) as node:
     threading.Thread(target=read_commands, args=(node,), daemon=True).start()
     emit("attached", at=now())
     node.wait_closed()

@@ -4,8 +4,8 @@ import type { NeighborScene } from "./neighbor-scene.ts";
 
 type NeighborFault = (scene: NeighborScene) => Promise<string[]>;
 
-/** Threads of Python's client by default. */
-const THREADS = 256;
+/** Threads of the driver for Python. */
+const THREADS = 64;
 /** Milliseconds in which a scene sets all its alarms. A slower machine only spreads their times. */
 const SETUP_MS = 5_000;
 /** Milliseconds in which an uncalled alarm would be charged for two attempts. */
@@ -21,7 +21,15 @@ export const hangingAlarms: NeighborFault = async (scene) => {
     [first, second].map((each) => scene.setAlarms(200, order, each)),
   );
   await trial.until("the alarms hang", () => scene.alarmRuns(hanging.flat()).length >= THREADS);
+  const [since, { commits }] = [Date.now(), trial.watcher];
   await Bun.sleep(SETUP_MS + TWO_ATTEMPTS_MS);
+  // A refusal costs two commits, and the node then pauses for a second.
+  const maxCommits = 4 + (2 * (Date.now() - since)) / 1_000;
+  const recent = Map.groupBy(
+    commits.filter(({ at }) => at >= since),
+    ({ key }) => key,
+  );
+  const looping = [...recent].filter(([, { length }]) => length > maxCommits);
   const keys = [trial.newKey(first), trial.newKey()];
   const sent = await Promise.all(
     keys.map((key) => trial.calls.send(scene.service, key, { verb: "write" })),
@@ -32,6 +40,7 @@ export const hangingAlarms: NeighborFault = async (scene) => {
     await trial.until("another prefix's alarm runs", () => scene.haveEnded(other));
   }
   return [
+    ...looping.map(([key, { length }]) => `hot loop: ${key} has ${length} commits`),
     ...unhandled.map(({ key, code }) => `no room for a message: ${key} has ended with ${code}`),
     ...scene.violations(),
   ];

@@ -1,17 +1,20 @@
-import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { BINARY, freePlaces, Node, type Place } from "../../process/processes.ts";
 import { postgresSettings } from "../../process/stores.ts";
 import type { Pod, Service } from "../attach-trial/pod.ts";
-import type { StepDefect } from "./control-node.ts";
 import { PREFIX } from "./drivers.ts";
 import { STATE_FLAGS, StateTrial } from "./state-trial.ts";
 import type { Order } from "./step-calls.ts";
 
-const CONTROL_NODE = join(import.meta.dir, "control-node.ts");
 /** Calls at once that set alarms. More would measure the machine. */
 const SETTERS = 20;
+
+/** A node's program that runs on Bun. */
+export interface NodeSource {
+  readonly program: string;
+  readonly env?: Readonly<Record<string, string>>;
+}
 
 /** One pod, whose process has healthy keys beside troubled ones. It ends with the test. */
 export class NeighborScene {
@@ -23,8 +26,8 @@ export class NeighborScene {
     readonly pod: Pod,
   ) {}
 
-  /** `command`: the driver's. */
-  static async start(command: readonly string[], defect?: StepDefect): Promise<NeighborScene> {
+  /** `command`: the driver's. `source`: replaces the node's binary. */
+  static async start(command: readonly string[], source?: NodeSource): Promise<NeighborScene> {
     const folder = await temporaryFolder();
     const postgres = await PostgresServer.start();
     atEnd(() => postgres[Symbol.asyncDispose]());
@@ -33,11 +36,11 @@ export class NeighborScene {
     const place = freePlaces(1)[0] as Place;
     const { env } = postgresSettings(postgres.host);
     const node =
-      defect === undefined
+      source === undefined
         ? new Node(folder, place, STATE_FLAGS, BINARY, env)
-        : new Node(folder, { ...place, within: [process.execPath] }, STATE_FLAGS, CONTROL_NODE, {
+        : new Node(folder, { ...place, within: [process.execPath] }, STATE_FLAGS, source.program, {
             ...env,
-            TEST_DEFECT: defect,
+            ...source.env,
           });
     const scene = new NeighborScene(trial, trial.addNode(node));
     await trial.addService(scene.pod);

@@ -5,6 +5,7 @@ import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Timer } from "../../runtime/runtime.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
+import type { NameFilter } from "./name-filter.ts";
 import { commonPrefix } from "./prefix-map.ts";
 import type { WatchTargets } from "./watch-targets.ts";
 
@@ -31,6 +32,10 @@ const CATCH_UP_KEYS = 5_000n;
  */
 export const MAX_LISTED_NAMES = 100;
 const MAX_LISTED_LENGTH = 32 * 1024;
+/** Maximum members of a cluster whose requests have no filter. A put there wakes at most two other nodes anyway. */
+const MAX_UNFILTERED_MEMBERS = 3;
+/** Milliseconds after a new name in which requests have no filter, so further new names need no request. */
+const UNFILTERED_MS = 100;
 /** Without a reason, each `abort` would create an exception with a stack trace. */
 const POLL_ENDED = "the poll has ended";
 
@@ -61,6 +66,10 @@ export class CommitNoticeClient {
   #isBroken = false;
   /** The kind of the last request. */
   #kind: RequestKind = "listed-names";
+  /** Whether the last request had a filter, which lacks the names that were added later. */
+  #hasFilter = false;
+  /** Time at which the newest target was added. */
+  #addedAt = Number.NEGATIVE_INFINITY;
   #unreported: Unreported = "none";
   readonly #access: LeaderAccess;
   readonly #scanner: ChangeScanner;
@@ -91,10 +100,11 @@ export class CommitNoticeClient {
 
   /**
    * Sends a new request with the new targets, once for all that were added in this turn of the event loop. A request for
-   * all keys covers them already.
+   * all keys without a filter covers them already.
    */
   renew(): void {
-    if (this.#running && this.#kind === "all-keys") {
+    this.#addedAt = this.options.runtime.clock.now();
+    if (this.#running && this.#kind === "all-keys" && !this.#hasFilter) {
       this.#scanIfNeeded();
       return;
     }
@@ -147,7 +157,9 @@ export class CommitNoticeClient {
     using operation = new Operation(clock, "watch", { signal }, TIMEOUT_MS, options.shutdown);
     const allKeys = this.#hasManyNames();
     this.#kind = allKeys ? "all-keys" : "listed-names";
-    const names = allKeys ? { allKeys } : this.targets.names();
+    const filter = allKeys ? this.#nextFilter() : null;
+    this.#hasFilter = filter !== null;
+    const names = allKeys ? { allKeys, ...filter } : this.targets.names();
     const request = () => {
       // Counts from the last response, or frequent new targets would keep the leader from responding.
       const waitMs = this.#isBroken ? 0 : Math.floor(this.#respondedAt + WAIT_MS - clock.now());
@@ -157,6 +169,12 @@ export class CommitNoticeClient {
     const rules = { longestPauseMs: PAUSE_MS };
     const { reply } = await askLeader(this.#access, operation, awaitCommits, request, rules);
     return reply;
+  }
+
+  #nextFilter(): NameFilter | null {
+    const { runtime, members } = this.options;
+    if (runtime.clock.now() - this.#addedAt < UNFILTERED_MS) return null;
+    return members().length > MAX_UNFILTERED_MEMBERS ? this.targets.filter() : null;
   }
 
   /** Waits before the next request. New targets and a change of leader end the pause. */

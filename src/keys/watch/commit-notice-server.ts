@@ -6,6 +6,7 @@ import type { VersionHead } from "../../store/ports.ts";
 import { addressOf } from "../marks.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
+import { isUsableFilter } from "./name-filter.ts";
 import { MAX_NAMES, RecentCommits } from "./recent-commits.ts";
 
 /** Maximum milliseconds for which a request waits for a commit. Nodes of older releases wait that long. */
@@ -62,7 +63,8 @@ export class CommitNoticeServer {
     const waitMs = Math.min(request.waitMs, MAX_WAIT_MS, timeoutMs);
     const { allKeys } = request;
     const awaited = allKeys ? "all-keys" : { keys: request.keys, prefixes: request.prefixes };
-    const answer = this.#commits.next(leaderToken, awaited, seen, waitMs, signal);
+    const filter = allKeys && isUsableFilter(request) ? request : undefined;
+    const answer = this.#commits.next(leaderToken, awaited, seen, waitMs, signal, filter);
     // A node that asks for all keys scans by itself, since some stores are scanned by name.
     if (!allKeys) {
       this.#polledAt = this.options.runtime.clock.now();

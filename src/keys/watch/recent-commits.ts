@@ -2,6 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { isReservedKey } from "../../store/reserved-names.ts";
+import { mayBeWatched, type NameFilter } from "./name-filter.ts";
 import { PrefixMap } from "./prefix-map.ts";
 
 /** Limits of one request or response: keys and prefixes, and their UTF-16 code units, each of which takes at most three bytes. */
@@ -11,6 +12,8 @@ export const MAX_NAMES_LENGTH = 1024 * 1024;
 /** Maximum commits to remember, and maximum waiting polls. */
 const REMEMBERED = 4_096;
 const MAX_POLLS = 4_096;
+/** Number of written keys that end the wait of a poll with a filter, long before the first of them is forgotten. */
+const MAX_DEFERRED = REMEMBERED / 8;
 
 export interface WatchedNames {
   readonly keys: readonly string[];
@@ -43,6 +46,8 @@ export interface CommitsResponse extends SeenCommits, WrittenNames {}
 
 interface Poll {
   readonly names: AwaitedNames;
+  readonly seen: SeenCommits;
+  readonly filter: NameFilter | undefined;
   /** Names of this poll in the commit that is being reported. */
   readonly hits: { readonly keys: string[]; readonly prefixes: string[] };
   readonly respond: (written: WrittenNames) => void;
@@ -93,12 +98,15 @@ export class RecentCommits {
     for (const poll of hit) poll.respond(poll.hits);
     if (this.#pollsOfAllKeys.size === 0) return;
     const all = usersKeys(written.keys);
-    if (hasNews(all)) for (const poll of this.#pollsOfAllKeys) poll.respond(all);
+    for (const { names, seen, filter, respond } of this.#pollsOfAllKeys) {
+      if (!this.#endsWait(all, seen, filter)) continue;
+      respond(filter === undefined ? all : this.#missed(names, seen));
+    }
   }
 
   /**
    * Resolves when one of the names is written, at the latest after `waitMs`. Resolves at once if one was written
-   * before.
+   * before. With `all-keys`, a `filter` selects the keys that end the wait. The result still has all written keys.
    */
   async next(
     token: number,
@@ -106,10 +114,11 @@ export class RecentCommits {
     seen: SeenCommits,
     waitMs: number,
     signal?: AbortSignal,
+    filter?: NameFilter,
   ): Promise<CommitsResponse> {
     if (token !== this.#token) this.#restartCount(token);
     const missed = this.#missed(names, seen);
-    if (hasNews(missed)) return this.#respond(missed);
+    if (this.#endsWait(missed, seen, filter)) return this.#respond(missed);
     if (this.#polls.size >= MAX_POLLS) {
       const message = "watch: too many nodes wait already: the node retries";
       throw new HedgerowError("overloaded", message, { retryDelayMs: 1_000 });
@@ -117,10 +126,12 @@ export class RecentCommits {
     const { promise, resolve, reject } = Promise.withResolvers<CommitsResponse>();
     // The response has the current count, so a commit that follows at once belongs to the next request.
     const respond = (written: WrittenNames) => resolve(this.#respond(written));
-    const poll: Poll = { names, hits: { keys: [], prefixes: [] }, respond, fail: reject };
-    const timer = this.clock.schedule(waitMs, () => respond(NO_NAMES));
-    const unfollow = signal && onAbort(signal, () => respond(NO_NAMES));
-    if (signal?.aborted) respond(NO_NAMES);
+    const hits = { keys: [], prefixes: [] };
+    const poll: Poll = { names, seen, filter, hits, respond, fail: reject };
+    const endWait = () => respond(filter === undefined ? NO_NAMES : this.#missed(names, seen));
+    const timer = this.clock.schedule(waitMs, endWait);
+    const unfollow = signal && onAbort(signal, endWait);
+    if (signal?.aborted) endWait();
     this.#join(poll);
     try {
       return await promise;
@@ -141,6 +152,12 @@ export class RecentCommits {
     this.#token = token;
     this.#first = ++this.#count;
     for (const poll of this.#polls) poll.respond(everyName(poll.names));
+  }
+
+  #endsWait(written: WrittenNames, { since }: SeenCommits, filter?: NameFilter): boolean {
+    if (filter === undefined || written.anyKey) return hasNews(written);
+    if (this.#count - since >= MAX_DEFERRED) return true;
+    return written.keys.some((key) => mayBeWatched(filter, key));
   }
 
   #missed(names: AwaitedNames, { token, since }: SeenCommits): WrittenNames {

@@ -1,6 +1,7 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { KeyPageSource, type KeyTarget } from "./key-watch.ts";
+import { type NameFilter, NameFilterBuilder } from "./name-filter.ts";
 import type { PacedRounds } from "./paced-rounds.ts";
 import { PrefixMap } from "./prefix-map.ts";
 import { PrefixPageSource } from "./prefix-page-source.ts";
@@ -35,6 +36,7 @@ export class WatchTargets {
   readonly #keyKind: TargetsOfKind<KeyTarget>;
   readonly #prefixKind: TargetsOfKind<PrefixTarget>;
   readonly #catchUps: PacedRounds<PrefixTarget>;
+  readonly #filter = new NameFilterBuilder(this);
   /** Length of all keys and prefixes. */
   #length = 0;
 
@@ -75,6 +77,11 @@ export class WatchTargets {
 
   names(): { readonly keys: string[]; readonly prefixes: string[] } {
     return { keys: [...this.#keys.keys()], prefixes: [...this.#prefixes.keys()] };
+  }
+
+  /** Returns null if the names do not fit into a filter. */
+  filter(): NameFilter | null {
+    return this.#filter.current();
   }
 
   /** Throws `overloaded`. */
@@ -154,6 +161,7 @@ export class WatchTargets {
       byName.set(name, target);
       poller.add(target);
       this.#length += name.length;
+      this.#filter.onAdded(name, byName instanceof PrefixMap);
       this.onChange("added");
     }
     target.enter();
@@ -162,6 +170,7 @@ export class WatchTargets {
       poller.delete(target);
       byName.delete(name);
       this.#length -= name.length;
+      this.#filter.onRemoved();
       this.onChange("removed");
     };
     return { target, [Symbol.dispose]: leave };

@@ -1,4 +1,4 @@
-import { type HedgerowError, usageError } from "../../errors.ts";
+import { errorFields, type HedgerowError, usageError } from "../../errors.ts";
 import type { AwaitCommitsRequest, ReportCommitsRequest } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { notLeaderError } from "../../leader/call-leader.ts";
 import type { ServedCall } from "../../rpc/port.ts";
@@ -8,11 +8,14 @@ import type { StoredLogOptions } from "../options.ts";
 import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
 import { isUsableFilter } from "./name-filter.ts";
 import { MAX_NAMES, RecentCommits } from "./recent-commits.ts";
+import { READ_LIMITS } from "./watch-target.ts";
 
 /** Maximum milliseconds for which a request waits for a commit. Nodes of older releases wait that long. */
 const MAX_WAIT_MS = 10_000;
 /** Milliseconds that the first scan looks back. They cover the time until a cut-off member is suspected. */
 const LOOK_BACK_MS = 10_000;
+/** Minimum milliseconds between two reads of the store's abilities, which a migration may extend. */
+const ABILITIES_INTERVAL_MS = 30_000;
 
 /**
  * The leader's side of the commit notices. `RecentCommits` holds the written keys and the waiting requests. The keys come
@@ -24,8 +27,11 @@ export class CommitNoticeServer {
   readonly #scanner: ChangeScanner;
   /** Time of the last sign of a cut-off member. */
   #cutOffAt = Number.NEGATIVE_INFINITY;
-  /** Time of the last request that listed names. */
+  /** Time of the last request of a node that relies on this leader's scans. */
   #polledAt = Number.NEGATIVE_INFINITY;
+  /** Whether a scan is known to find all written keys. It then also serves the nodes that list no names. */
+  #scansAllKeys = false;
+  #abilitiesReadAt = Number.NEGATIVE_INFINITY;
 
   /** `onUnreachable` is called when the scans get no response from the store. */
   constructor(
@@ -65,11 +71,11 @@ export class CommitNoticeServer {
     const awaited = allKeys ? "all-keys" : { keys: request.keys, prefixes: request.prefixes };
     const filter = allKeys && isUsableFilter(request) ? request : undefined;
     const answer = this.#commits.next(leaderToken, awaited, seen, waitMs, signal, filter);
-    // A node that asks for all keys scans by itself, since some stores are scanned by name.
-    if (!allKeys) {
+    const scansForNode = !allKeys || this.#scansAllKeys;
+    if (scansForNode) {
       this.#polledAt = this.options.runtime.clock.now();
       if (this.#needsScans()) this.#scanner.start(LOOK_BACK_MS);
-    }
+    } else void this.#readAbilities();
     const { keys, prefixes, anyKey = false, token, since } = await answer;
     return {
       keys: [...keys],
@@ -78,7 +84,7 @@ export class CommitNoticeServer {
       token: BigInt(token),
       since: BigInt(since),
       knowsPrefixes: true,
-      reportsAllKeys: allKeys && !this.#needsScans(),
+      reportsAllKeys: allKeys && (scansForNode || !this.#needsScans()),
     };
   }
 
@@ -86,6 +92,19 @@ export class CommitNoticeServer {
   async serveReportCommits({ keys, anyKey }: ReportCommitsRequest): Promise<object> {
     this.#commits.add(this.#checkRequest(keys.length), anyKey ? null : keys);
     return {};
+  }
+
+  async #readAbilities(): Promise<void> {
+    const { store, runtime, logger } = this.options;
+    if (runtime.clock.now() - this.#abilitiesReadAt < ABILITIES_INTERVAL_MS) return;
+    this.#abilitiesReadAt = runtime.clock.now();
+    try {
+      const { hasTableOrder, scansForChanges } = await store.abilities(READ_LIMITS);
+      this.#scansAllKeys = hasTableOrder && !scansForChanges;
+    } catch (error) {
+      // Until the next read, the nodes scan by themselves.
+      logger.debug("cannot read the table's abilities", errorFields(error));
+    }
   }
 
   /** Returns this leader's token. */

@@ -6,6 +6,7 @@ import {
   RecentCommits,
   type SeenCommits,
 } from "../../../src/keys/watch/recent-commits.ts";
+import { NameFilterBuilder } from "../../../src/keys/watch/name-filter.ts";
 import { Machine } from "../../simulation/world/machine.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";
 
@@ -180,3 +181,21 @@ test("every write is reported, whatever the order of writes and requests", async
     }),
   );
 });
+
+test.each(["a watched key", "the timeout", "512 other keys"])(
+  "other keys end no wait with a filter, and the response after %s has them",
+  async (cause) => {
+    const { commits, timeOut } = setUp();
+    const names = () => ({ keys: ["watched"], prefixes: [] });
+    const filter = new NameFilterBuilder({ size: 100, names }).current() ?? undefined;
+    const first = await commits.next(7, "all-keys", NOTHING, WAIT_MS);
+    commits.add(7, ["before"]);
+    const waiting = commits.next(7, "all-keys", first, WAIT_MS, undefined, filter);
+    commits.add(7, ["during"]);
+    expect(await settled(waiting)).toBe("waiting");
+    if (cause === "the timeout") timeOut();
+    else commits.add(7, cause === "a watched key" ? ["watched"] : Array(510).fill("other"));
+    const { keys } = (await settled(waiting)) as CommitsResponse;
+    expect(keys.slice(0, 2)).toEqual(["before", "during"]);
+  },
+);

@@ -52,6 +52,7 @@ test.each([
   ["all", '[""]', "expected 4 arguments, got 1"],
   ["quiet", "[1]", "expected 0 arguments, got 1"],
   ["quiet", "{}", "no call"],
+  ["quiet", "null", "no call"],
   ["order", '[{"seats":[1]}]', 'argument 1, field "seats.0": Invalid input: expected string'],
   ["slow", '["no",1]', "slow: argument 1"],
   ["slow", '["ok",""]', "slow: argument 2"],

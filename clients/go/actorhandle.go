@@ -30,6 +30,7 @@ type ActorHandle[T any] struct {
 }
 
 // At returns the handle of the actor whose key is the prefix and the id. It makes no request, and the actor need not exist.
+// With an empty id, each use of the handle fails with [ErrInvalidArgument].
 func (a Actor[T]) At(client AnyClient, id string) ActorHandle[T] {
 	h := ActorHandle[T]{actor: a, key: a.Prefix + id}
 	if client != nil {
@@ -113,6 +114,9 @@ func (h ActorHandle[T]) follow(ctx context.Context, yield func(T) bool) error {
 func (h ActorHandle[T]) check() *Error {
 	if h.client == nil {
 		return usageError("the handle of %q has no client: give one to Actor.At; a step has a Node only at a real node", h.key)
+	}
+	if h.key == h.actor.Prefix {
+		return usageError("an actor's id is empty: give Actor.At at least one character")
 	}
 	return h.actor.prefixError("Actor")
 }

@@ -185,12 +185,13 @@ func TestAttachRefusesInvalidActorsWithoutANode(t *testing.T) {
 	}
 }
 
-func TestHandleWithoutClientOrPrefixFailsEachCall(t *testing.T) {
+func TestHandleWithoutClientOrPrefixOrIDFailsEachCall(t *testing.T) {
 	ctx, cluster := begin(t)
 	for want, account := range map[string]hedgerow.ActorHandle[BankAccount]{
 		"has no client":   BankAccounts.At(nil, "a"),
 		"has a Node only": BankAccounts.At((&hedgerow.Step{}).Node, "a"),
 		"Prefix is empty": hedgerow.Actor[BankAccount]{}.At(cluster, "a"),
+		"id is empty":     BankAccounts.At(cluster, ""),
 	} {
 		for _, err := range []error{errOf(Deposit.Call(ctx, account, 1)), errOf(account.State(ctx)), firstError(account.Watch(ctx))} {
 			expectError(t, err, hedgerow.ErrInvalidArgument, want)

@@ -3,7 +3,7 @@ import { HedgerowError, usageError } from "../errors.ts";
 import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { describeStatePrefixes } from "../keys/state-prefixes/prefix-checks.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
-import { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "../portable/run-step.ts";
+import { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
 
 /** A process's handlers of states, as it has named them in `Attach`. */
 export class ProcessStateHandlers {

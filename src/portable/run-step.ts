@@ -10,9 +10,6 @@ import { addNode } from "./handler-node.ts";
 import { replyBytesOf } from "./reply-bytes.ts";
 import { StepCalls } from "./step-calls.ts";
 
-export { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "./checked-key-state.ts";
-export { MAX_ALARM_DELAY_MS } from "./step-calls.ts";
-
 /** The part of a handler's context that a step passes on. `signal` is read only if the handler reads it. */
 export type StepContext = Pick<KeyStep, "key" | "attempt" | "signal">;
 

@@ -3,8 +3,8 @@ import type { StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { exceeds } from "../limits.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
-import { MAX_ALARM_DELAY_MS } from "../portable/run-step.ts";
 import { MAX_STATE_BYTES } from "../portable/state-json.ts";
+import { MAX_ALARM_DELAY_MS } from "../portable/step-calls.ts";
 import type { StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 

@@ -10,7 +10,7 @@ const MEMBER_PROBLEMS = {
     "a member has not confirmed the state prefixes: check that it reaches the leader and the store",
 } as const;
 const OVERLAP_WARNING =
-  "another cluster has an overlapping state prefix, so its handlers change these keys too: run `hedgerow states remove` in one of them";
+  "another cluster has an overlapping state prefix, so its handlers change these keys too: run `hedgerow states remove` in one of them, or delete a retired one's row with state-prefixes/ from the lock table";
 
 /** Decides whether the history of states may be trimmed now, and warns while it may not. */
 export class TrimGate {

@@ -30,7 +30,7 @@ type Actor[T any] struct {
 	Initial T
 	// Version of T, as in [KeyState.Version]. Default: 1.
 	Version int
-	// Converts the states of earlier versions, for steps, reads and watches. Required above version 1.
+	// Converts the states of older versions, for steps, reads and watches. Required above version 1.
 	Migrate MigrateFunc
 }
 

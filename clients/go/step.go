@@ -12,14 +12,15 @@ import (
 // Maximum delay of an alarm: 50 years of 365 days. A time since 1970 that is given as a delay exceeds it.
 const maxAlarmDelay = 50 * 365 * 24 * 60 * time.Minute
 
-// Step is one call of a handler of a [KeyState], or of an [Actor]'s method. Its methods take effect with the step's commit, and the last call counts
-// for the alarm. Any goroutine may call them until the handler returns. A later call has no effect, and is logged.
+// Step is one call of a handler of a [KeyState], or of an [Actor]'s method. Its methods take effect with the step's
+// commit, and the last call counts for the alarm. Any goroutine may call them until the handler returns. A later call has
+// no effect, and is logged.
 type Step struct {
 	Key string
 	// Number of the attempt of this message or alarm, from 1.
 	Attempt int
-	// Start of the step by the node's clock, in UTC and whole milliseconds. In OnAlarm it is not before the alarm's time,
-	// unless a test fires the alarm early. Use it in place of time.Now, since an offline test can set it.
+	// Start of the step by the node's clock, in UTC and whole milliseconds. In OnAlarm it is not before the alarm's time.
+	// Use it in place of time.Now, since an offline test can set it.
 	Time time.Time
 	// Time of the alarm that was pending when the step began. Zero if there was none, and in OnAlarm.
 	AlarmTime time.Time

@@ -89,7 +89,7 @@ export class Lease implements Leadership {
   /** Token whose holder passes the lock to this contender, until the attempt starts. */
   #passed: { readonly token: number; readonly resolve: (isTaken: boolean) => void } | null = null;
   #takeOverDelayMs = 0;
-  /** The token of the last take-over. */
+  /** The token of the last takeover. */
   #acquiredToken: number | undefined;
   predecessorToken: number | null | undefined;
   /** The `minToken` of the last take-over. */

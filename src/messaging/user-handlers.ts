@@ -10,7 +10,7 @@ const BITS = { onSend: 1, onBroadcast: 2, onKey: 4, onStream: 8, onStreamBroadca
 /** The bits of the library's handlers are this much higher. */
 const LIBRARY_SHIFT = 8;
 
-/** Milliseconds for which a silent member delays a process's first renewal. Gossip tells that member later. */
+/** Milliseconds for which a silent member delays a process's first renewal. Gossip notifies that member later. */
 const SPREAD_TIMEOUT_MS = 300;
 
 export type HandlerName = keyof typeof BITS;

@@ -701,7 +701,7 @@ function decodeCall(data) {
   const text = textOrNull(data);
   const call = text === null ? null : parseJsonObject(text);
   const method = call?.method;
-  const args = call?.args ?? NO_ARGUMENTS;
+  const args = call?.args === undefined ? NO_ARGUMENTS : call.args;
   if (text === null || typeof method !== "string" || !Array.isArray(args)) {
     const fix = 'send JSON such as {"method":"add","args":[1]}';
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);

@@ -8,5 +8,5 @@ export function malformedAlarmWarning({ key, value }: InputEntry): string | unde
   const { at, error } = parseJsonObject(value) ?? {};
   if (at === undefined && typeof error === "string") return undefined;
   const fix = 'give {"at":TIME}, in milliseconds since the epoch';
-  return `the alarm is malformed, so it counts as failed and never rings: ${fix}`;
+  return `the alarm is malformed, so it counts as failed and never fires: ${fix}`;
 }

@@ -106,8 +106,8 @@ export class StatePrefixes {
 
   /**
    * Adds all of the prefixes or none, and notifies the members. Resolves to false if all existed. Throws
-   * `invalid_argument` for an invalid or overlapping prefix, also one of another cluster, `conflict` for one with keys, `too_large`, `not_supported`
-   * without a log table, and the store's errors.
+   * `invalid_argument` for an invalid or overlapping prefix, also one of another cluster, `conflict` for one with keys,
+   * `too_large`, `not_supported` without a log table, and the store's errors.
    */
   async add(
     given: string | readonly string[],

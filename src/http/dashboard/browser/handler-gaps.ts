@@ -13,7 +13,7 @@ const STATES: Readonly<Record<string, string>> = {
   rollout: "rollout",
 };
 
-/** A rollout is shown without an alarming colour, and not counted. */
+/** A gap during a rollout is shown as a warning, and is not counted as a problem. */
 export function gapConcern({ role, cause, problem, fix }: HandlerGapJson): Concern {
   const isRollout = cause === "rollout";
   const tone = !isRollout && role === "keys" ? "bad" : "warn";

@@ -7,13 +7,17 @@ import (
 	"strings"
 )
 
+// Maximum members of an object without an index. For a small object, such as a call, a map costs more than it saves.
+const maxScannedMembers = 8
+
 // node is a JSON value that keeps its text, and the order of its members.
 type node struct {
 	// The value's JSON, without white space.
 	text     string
 	elements []*node
 	members  []*node
-	byName   map[string]*node
+	// nil for a small object.
+	byName map[string]*node
 
 	// For a member of an object: its name, and that name as the text has it.
 	name, quotedName string
@@ -94,10 +98,15 @@ func (n *node) add(member *node) {
 		*earlier = *member
 		return
 	}
+	if n.members = append(n.members, member); len(n.members) <= maxScannedMembers {
+		return
+	}
 	if n.byName == nil {
 		n.byName = map[string]*node{}
 	}
-	n.members, n.byName[member.name] = append(n.members, member), member
+	for _, each := range n.members[len(n.byName):] {
+		n.byName[each.name] = each
+	}
 }
 
 // member returns nil if there is none, also if n is nil.
@@ -105,7 +114,15 @@ func (n *node) member(name string) *node {
 	if n == nil {
 		return nil
 	}
-	return n.byName[name]
+	if n.byName != nil {
+		return n.byName[name]
+	}
+	for _, member := range n.members {
+		if member.name == name {
+			return member
+		}
+	}
+	return nil
 }
 
 func (n *node) isObject() bool { return n != nil && n.text[0] == '{' }

@@ -58,9 +58,10 @@ func (v *Value[T]) Encode(value T) (string, error) {
 	if number, ok := any(value).(int); ok {
 		return strconv.Itoa(number), nil
 	}
-	text, err := encode(&value)
+	addressable := value // only this copy needs the heap
+	text, err := encode(&addressable)
 	if v.traits.needsSearch(text, err) {
-		if found := (search{allowsTypesInAny: true}).find(reflect.ValueOf(&value)); found != nil {
+		if found := (search{allowsTypesInAny: true}).find(reflect.ValueOf(&addressable)); found != nil {
 			return "", found
 		}
 	}

@@ -3,6 +3,7 @@
 package stateproperties
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -90,7 +91,9 @@ func describe(v reflect.Value) string {
 	switch value := v.Interface().(type) {
 	case time.Time:
 		return value.Format(time.RFC3339Nano) + fmt.Sprint("@", value.Unix(), "/", value.AddDate(0, 6, 0).Unix())
-	case netip.Addr, json.RawMessage, json.Number:
+	case json.RawMessage:
+		return cmp.Or(string(value), "null")
+	case netip.Addr, json.Number:
 		text, _ := json.Marshal(value)
 		return string(text)
 	}

@@ -10183,7 +10183,8 @@ class HandlerPacer {
     for (const [name, queue] of this.#queues) {
       for (const resume of queue) {
         queue.delete(resume);
-        return resume();
+        resume();
+        return;
       }
       this.#queues.delete(name);
     }

@@ -8,7 +8,7 @@ import { ClusterId } from "./cluster-id.ts";
 import { errorResponse } from "../rpc/errors.ts";
 import type { Isolation } from "./isolation.ts";
 import type { PeerRoute, StreamRoute } from "../rpc/port.ts";
-import { type IdleControl, noSuchRoute, unaryRoutes } from "../rpc/server.ts";
+import { type IdleControl, NO_IDLE_LIMIT, noSuchRoute, unaryRoutes } from "../rpc/server.ts";
 import type { StreamLimits } from "./link/limits.ts";
 import { LinkServer } from "./link/server.ts";
 import { MAX_CALL_BYTES } from "../rpc/limits.ts";
@@ -32,9 +32,6 @@ export interface EndpointOptions {
   /** Holds requests back while the node is cut off. Default: it never is. */
   readonly isolation?: Isolation | undefined;
 }
-
-/** For requests that arrive without a server, and so have no idle timeout. */
-export const NO_IDLE_LIMIT: IdleControl = { timeout() {} };
 
 /**
  * Serves requests from peers, which arrive at a listener, through another server or within the process.

@@ -112,6 +112,11 @@ export interface StreamKind<H extends DescMessage = DescMessage> {
 export interface StreamCallOptions extends CallOptions {
   /** Called once at the end of an opened stream. `error` is the reason for a failure, or null. */
   readonly onEnd?: ((error: HedgerowError | null) => void) | undefined;
+  /**
+   * Returns the milliseconds for which the link's heartbeats may pause. A silent peer then ends the stream that much
+   * later. Called before each pause. Default: no pause.
+   */
+  readonly allowedPauseMs?: (() => number) | undefined;
 }
 
 /**

@@ -21,6 +21,9 @@ export interface IdleControl {
   timeout(request: Request, seconds: number): void;
 }
 
+/** For requests that arrive without a server, whose idle timeout the node therefore cannot change. */
+export const NO_IDLE_LIMIT: IdleControl = { timeout() {} };
+
 /** Serves a request of Bun.serve. Returns undefined for other handlers' requests. */
 export type WireHandler = (request: Request, server: IdleControl) => Promise<Response> | undefined;
 

@@ -3,6 +3,7 @@ import type { MemberRecord } from "../members/member.ts";
 import { sleep } from "../runtime/operation.ts";
 import { backoffMs } from "../runtime/runtime.ts";
 import type { TopicContext } from "./context.ts";
+import { msUntilHeartbeat } from "./heartbeat-turns.ts";
 import { decodeRingUpdate, type Publication, RING_STREAM, type RingCursor } from "./ring-wire.ts";
 
 /** Pauses between openings. The first is well below the hold of a publisher's early request. */
@@ -102,8 +103,11 @@ export class RingFollower {
       fromEnd: this.#next === "end",
       ...(this.cursor !== null && { position: this.cursor }),
     };
-    const { signal } = this.#stop;
-    const updates = await this.context.peers.stream(address, RING_STREAM, opening, [], { signal });
+    const options = {
+      signal: this.#stop.signal,
+      allowedPauseMs: () => msUntilHeartbeat(this.context, address),
+    };
+    const updates = await this.context.peers.stream(address, RING_STREAM, opening, [], options);
     await updates.each((bytes) => this.#receive(bytes));
     throw new HedgerowError("unavailable", `topics: ${address} ended the stream`);
   }

@@ -61,6 +61,8 @@ export const HEARTBEAT_MS = 250;
  * intervals instead of time, since a node that was suspended itself has only missed one.
  */
 export const MISSED_HEARTBEATS = 6;
+/** Maximum milliseconds for which the heartbeats of a link pause. Proxies often close a connection after 60 s of silence. */
+export const MAX_PAUSE_MS = 30_000;
 /** Milliseconds until the server's first heartbeat, which shows a caller with a short timeout that the link works. */
 export const FIRST_HEARTBEAT_MS = 50;
 /** Milliseconds without a byte from the other node after which an abandoned call retires its connection. */

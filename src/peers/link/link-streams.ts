@@ -64,6 +64,8 @@ export class LinkStreams implements StreamTransport {
   readonly #queue = new Set<MultiplexedStream>();
   /** Streams that the other side has not accepted, and what to call when it does. */
   readonly #opening = new Map<number, () => void>();
+  /** `allowedPauseMs` of the accepted streams that have this option. */
+  readonly #pausable = new Map<number, () => number>();
   #lastId = 0;
   /** Unread bytes of all streams. */
   #waiting = 0;
@@ -85,12 +87,18 @@ export class LinkStreams implements StreamTransport {
     return this.link.writable;
   }
 
+  /** Milliseconds for which all streams allow the heartbeats to pause; 0 without streams. */
+  allowedPauseMs(): number {
+    if (this.size === 0 || this.#pausable.size < this.size) return 0;
+    return Math.min(...this.#pausable.values().map((allowedMs) => allowedMs()));
+  }
+
   /** See `Peers.stream`. */
   open<H extends DescMessage>(
     kind: StreamKind<H>,
     opening: MessageInitShape<H>,
     input: PeerStreamInput,
-    { signal, timeoutMs = DEFAULT_TIMEOUT_MS, onEnd }: StreamCallOptions = {},
+    { signal, timeoutMs = DEFAULT_TIMEOUT_MS, onEnd, allowedPauseMs }: StreamCallOptions = {},
   ): Promise<Received> {
     const { peer, clock } = this.options;
     const what = `${kind.name} to ${peer}`;
@@ -118,6 +126,7 @@ export class LinkStreams implements StreamTransport {
       this.#opening.set(stream.id, () => {
         timer.cancel();
         this.#opening.delete(stream.id);
+        if (allowedPauseMs !== undefined) this.#pausable.set(stream.id, allowedPauseMs);
         if (onEnd !== undefined) stream.atEnd(() => onEnd(stream.reason));
         resolve(stream.messages);
         send();
@@ -214,6 +223,7 @@ export class LinkStreams implements StreamTransport {
     if (this.#streams.delete(stream.id)) this.#traffic.ended++;
     for (const ids of this.#counted.values()) ids.delete(stream.id);
     this.#queue.delete(stream);
+    this.#pausable.delete(stream.id);
     this.link.onEnded();
   }
 

@@ -13,6 +13,12 @@ import {
   type ReceivedCallFrame,
 } from "./frames.ts";
 import {
+  CallerPause,
+  type HeartbeatPause,
+  type PauseHost,
+  ServerPause,
+} from "./heartbeat-pause.ts";
+import {
   HEARTBEAT_MS,
   DEFAULT_STREAM_LIMITS,
   ENVELOPE_BYTES,
@@ -46,6 +52,8 @@ interface LinkOptions extends LinkStreamsOptions {
   readonly headroom?: number | undefined;
   /** Disables heartbeats, for two ends in one process. Default false. */
   readonly isSilent?: boolean;
+  /** On the serving side: maximum milliseconds for which the heartbeats pause. Default 30 s. */
+  readonly maxPauseMs?: number | undefined;
   /**
    * Called once, when the link accepts no more streams. With `isCut` the transport must stop sending at once, since the
    * owner may reuse the memory of the last result of `next`.
@@ -62,10 +70,12 @@ interface LinkOptions extends LinkStreamsOptions {
  *
  * `LinkStreams` has the streams, and `LinkCalls` the calls. Both write to one `FrameWriter`, and wait while it is full.
  * A link without `LinkCalls` belongs to the method Carry of older releases, and its heartbeats never stop.
+ * A `HeartbeatPause` agrees with the other side on pauses between heartbeats, if all streams allow them.
  */
-export class Link implements StreamsHost, LinkSink {
+export class Link implements StreamsHost, PauseHost, LinkSink {
   readonly #writer: FrameWriter;
   readonly #reader: LinkReader;
+  readonly #pause: HeartbeatPause;
   /** null until the first stream, since most links only have calls. */
   #streams: LinkStreams | null = null;
   #calls: LinkCalls | null = null;
@@ -79,6 +89,7 @@ export class Link implements StreamsHost, LinkSink {
   #heartbeat: Timer | null = null;
   #wake: (() => void) | null = null;
   #isQuiet = false;
+  #isPaused = false;
   #isRetired = false;
   #refusal: HedgerowError | null = null;
   #end: HedgerowError | null = null;
@@ -86,6 +97,7 @@ export class Link implements StreamsHost, LinkSink {
   constructor(private readonly options: LinkOptions) {
     this.#reader = new LinkReader(options.peer, this);
     this.#writer = new FrameWriter(options.headroom);
+    this.#pause = this.#opens ? new CallerPause(this) : new ServerPause(this, options.maxPauseMs);
     if (options.isSilent !== true) this.#scheduleHeartbeat(this.#firstHeartbeatMs);
   }
 
@@ -229,17 +241,40 @@ export class Link implements StreamsHost, LinkSink {
     this.#streams?.cut(error);
   }
 
-  /** Called when a call or stream begins. Starts the heartbeats of a quiet link. */
+  /** Called when a call or stream begins. Starts the heartbeats of a quiet or paused link. */
   onStarted(): void {
-    if (!this.#isQuiet || this.#end !== null) return;
+    if (this.#end !== null) return;
+    this.#pause.request(0);
+    if (!this.#isQuiet) return;
     this.#scheduleHeartbeat(this.#firstHeartbeatMs);
     this.#setQuiet(false);
   }
 
   /** Called when a call or stream has ended. Closes a retired link after the last one. */
   onEnded(): void {
-    if (!this.#isRetired || this.#end !== null || !this.idle) return;
+    if (this.#end !== null) return;
+    this.#pause.request(0);
+    if (!this.#isRetired || !this.idle) return;
     if (this.#opens || this.#refusal !== null) this.close(UNUSED);
+  }
+
+  pauseHeartbeats(ms: number): void {
+    if (this.#isQuiet || this.#end !== null) return;
+    this.#isPaused = true;
+    this.#heartbeat?.cancel();
+    this.#heartbeat = this.options.clock.schedule(ms, () => {
+      this.resumeHeartbeats();
+      this.#sendHeartbeatOrRequest();
+    });
+  }
+
+  resumeHeartbeats(): void {
+    if (!this.#isPaused || this.#end !== null) return;
+    this.#isPaused = false;
+    this.#missedHeartbeats = 0;
+    this.#receiptsBefore = this.#receipts;
+    this.#heartbeat?.cancel();
+    this.#scheduleHeartbeat(this.#firstHeartbeatMs);
   }
 
   onCall(frame: ReceivedCallFrame): void {
@@ -289,7 +324,8 @@ export class Link implements StreamsHost, LinkSink {
 
   onFrame(frame: StreamFrame): void {
     this.#checkRead();
-    this.streams.onFrame(frame);
+    if (frame.pauseMs === undefined) this.streams.onFrame(frame);
+    else if (this.#end === null) this.#pause.receive(frame.pauseMs);
   }
 
   onEnvelope(): void {
@@ -366,8 +402,15 @@ export class Link implements StreamsHost, LinkSink {
       this.close(UNUSED);
     }
     if (this.#end !== null) return;
-    this.sendHeartbeat();
+    this.#sendHeartbeatOrRequest();
     this.#scheduleHeartbeat(HEARTBEAT_MS);
+  }
+
+  /** The request for a pause takes the place of a heartbeat. */
+  #sendHeartbeatOrRequest(): void {
+    const isBusy = this.#writer.unsent > 0 || (this.#calls?.size ?? 0) > 0;
+    if (!isBusy) this.#pause.request(this.#streams?.allowedPauseMs() ?? 0);
+    this.sendHeartbeat();
   }
 
   /** Streams end. Calls wait for their deadlines, since a paused process responds when it resumes. */

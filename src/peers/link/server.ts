@@ -9,7 +9,7 @@ import { END_OF_STREAM_FLAG, envelope } from "../../rpc/envelopes.ts";
 import { errorFromFetch, errorResponse } from "../../rpc/errors.ts";
 import type { Isolation } from "../isolation.ts";
 import type { PeerRoute, StreamRoute } from "../../rpc/port.ts";
-import { type IdleControl, pathOf } from "../../rpc/server.ts";
+import { type IdleControl, NO_IDLE_LIMIT, pathOf } from "../../rpc/server.ts";
 import type { Traffic } from "../../rpc/traffic.ts";
 import { Deadlines } from "../../concurrency/deadlines.ts";
 import type { ClusterId } from "../cluster-id.ts";
@@ -27,6 +27,8 @@ const SERVER_CHANGED = "the node has changed its database server: try again";
 const MAX_LINKS = 4_096;
 /** Seconds without a byte until a connection closes, after its link has ended. */
 const LINGER_SECONDS = 5;
+/** Maximum pause of heartbeats if the node cannot lift the server's idle timeout, which is 10 s by default. */
+const MAX_TIMED_PAUSE_MS = 4_000;
 
 /** Bytes that are passed on at a time, since Bun copies all data that the system does not accept at once. */
 const PIECE_BYTES = 256 * 1024;
@@ -150,6 +152,7 @@ export class LinkServer {
       limits,
       traffic: traffic.streams,
       routes: this.#streamRoutes,
+      maxPauseMs: server === NO_IDLE_LIMIT ? MAX_TIMED_PAUSE_MS : undefined,
       onQuiet: (isQuiet) => {
         idleTimer?.cancel();
         idleTimer = isQuiet ? clock.schedule(2 * IDLE_MS, closeIdle) : null;

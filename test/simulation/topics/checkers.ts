@@ -1,7 +1,18 @@
 import type { Published, Subscribed } from "./workload.ts";
 
-/** Maximum time from a message of a listed member to its delivery or its gap: a link's silence, and one interval of gaps. */
+/**
+ * Maximum time from a message of a listed member to its delivery or its gap, among up to 10 nodes: a link's silence, and
+ * one interval of gaps.
+ */
 export const REPORTED_WITHIN_MS = 8_000;
+
+/** Promised time until the gap for a member that is silent towards all nodes. */
+export const SILENT_MEMBER_GAP_MS = 4_000;
+
+/** Promised time until the gap if only two of the nodes do not hear each other. */
+export function silentPairGapMs(nodes: number): number {
+  return SILENT_MEMBER_GAP_MS + (nodes > 10 ? (nodes / 8) * 1_000 : 0);
+}
 
 function nameOf({ core, topic }: Subscribed): string {
   return `a subscriber of ${topic} at ${core.config.address}`;

@@ -6,8 +6,6 @@ import type {
 } from "@bufbuild/protobuf";
 import { HedgerowError, messageOf } from "../errors.ts";
 import { Deadlines } from "../concurrency/deadlines.ts";
-import { GossipService } from "../gen/hedgerow/v1/gossip_pb.ts";
-import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_CALL_BYTES, MAX_TIMEOUT_MS } from "../rpc/limits.ts";
 import type {
   Address,
@@ -25,6 +23,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { TlsMaterial } from "../tls/tls.ts";
 import { Call, type Callee, type CallTarget, canceledError, encodeCallMessage } from "./call.ts";
 import { ClusterId } from "./cluster-id.ts";
+import { isContact } from "./contacts.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import type { Isolation } from "./isolation.ts";
 import { requestTooLargeError } from "./link/calls.ts";
@@ -181,13 +180,10 @@ export class PeerClients implements Peers {
   }
 
   #addTarget(desc: DescMethodUnary): CallTarget {
-    // Probes and announcements go to every member in turn, so a link would rarely be used twice.
-    const isContact =
-      desc.parent.typeName === GossipService.typeName || desc === PeerService.method.announce;
     const target = {
       desc,
       path: pathOf(desc),
-      isContact,
+      isContact: isContact(desc),
       traffic: this.#context.traffic.asked(desc),
     };
     this.#targets.set(desc, target);

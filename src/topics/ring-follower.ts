@@ -100,6 +100,8 @@ export class RingFollower {
     const { address, incarnation } = this.member;
     const opening = {
       incarnation: BigInt(incarnation),
+      followerAddress: this.context.self,
+      followerIncarnation: BigInt(this.context.gossip.incarnation),
       fromEnd: this.#next === "end",
       ...(this.cursor !== null && { position: this.cursor }),
     };

@@ -1,14 +1,12 @@
-import { HedgerowError, messageOf } from "../errors.ts";
-import { type RingOpening, TopicService } from "../gen/hedgerow/v1/topics_pb.ts";
-import { outsideTraces } from "../observe/trace-context.ts";
+import { HedgerowError } from "../errors.ts";
+import type { RingOpening } from "../gen/hedgerow/v1/topics_pb.ts";
+import type { MemberRecord } from "../members/member.ts";
 import { type StreamRoute, serveStream } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
-import { otherMembers, type TopicContext } from "./context.ts";
+import type { TopicContext } from "./context.ts";
+import { RingAnnouncer } from "./ring-announcer.ts";
 import { encodeRingUpdate, type Publication, RING_STREAM } from "./ring-wire.ts";
 import { TopicRing } from "./topic-ring.ts";
-
-/** Timeout of AnnounceRing. Gossip has informed a member by then. */
-export const ANNOUNCE_RING_MS = 1_000;
 
 /** Keeps this node's ring, and sends it to each follower at that follower's pace. */
 export class RingServer {
@@ -16,6 +14,9 @@ export class RingServer {
     this.#serve(opening, signal),
   );
   readonly #ring: TopicRing;
+  readonly #announcer: RingAnnouncer;
+  /** The openings of the streams in progress. */
+  readonly #openings = new Set<RingOpening>();
   /** Each promise resolves when an announcement or a stream has ended. */
   readonly #pending = new Set<Promise<void>>();
   /** Functions that resume the streams that have sent all entries. */
@@ -24,6 +25,10 @@ export class RingServer {
 
   constructor(private readonly context: TopicContext) {
     this.#ring = new TopicRing(context.runtime.clock);
+    this.#announcer = new RingAnnouncer(context, {
+      isFollowedBy: (member) => this.#isFollowedBy(member),
+      track: (work) => this.#track(work),
+    });
   }
 
   get isClosed(): boolean {
@@ -35,7 +40,7 @@ export class RingServer {
   }
 
   append(entry: Publication): void {
-    if (!this.hasPublished) outsideTraces(() => this.#announce());
+    if (!this.hasPublished) this.#announcer.start();
     this.#ring.append(encodeRingUpdate({ entry }));
     this.#resumeStreams();
   }
@@ -43,6 +48,7 @@ export class RingServer {
   /** Ends the ring. The promise resolves when all followers have confirmed its end; null if there is none. */
   close(): Promise<void> | null {
     this.#isClosed = true;
+    this.#announcer.flush();
     this.#resumeStreams();
     return this.#pending.size === 0 ? null : this.#drain();
   }
@@ -52,18 +58,13 @@ export class RingServer {
     for (const pending of this.#pending) await pending;
   }
 
-  /** Gossip may be slower than a publisher's next request through another node, or than this node's stop. */
-  #announce(): void {
-    const { peers, gossip, logger, self, shutdown } = this.context;
-    const request = { address: self, incarnation: BigInt(gossip.incarnation) };
-    const options = { timeoutMs: ANNOUNCE_RING_MS, signal: shutdown };
-    for (const { address } of otherMembers(this.context)) {
-      const announced = peers.unary(address, TopicService.method.announceRing, request, options);
-      // A member that misses entries finds that out by itself, and reports a gap.
-      const log = (error: unknown) =>
-        logger.debug("ring not announced", { member: address, error: messageOf(error) });
-      this.#track(announced.then(() => {}, log));
-    }
+  #isFollowedBy({ address, incarnation }: MemberRecord): boolean {
+    return this.#openings
+      .values()
+      .some(
+        ({ followerAddress, followerIncarnation }) =>
+          followerAddress === address && Number(followerIncarnation) === incarnation,
+      );
   }
 
   #track(work: Promise<void>): void {
@@ -78,7 +79,9 @@ export class RingServer {
     }
     const ended = Promise.withResolvers<void>();
     this.#track(ended.promise);
+    this.#openings.add(opening);
     const end = () => {
+      this.#openings.delete(opening);
       ended.resolve();
       this.#resumeStreams();
     };

@@ -12,7 +12,8 @@ import { FollowedRings } from "./followed-rings.ts";
 import { LibraryTopics } from "./library-topics.ts";
 import { checkPublishRequest, type PublishFields } from "./publish-request.ts";
 import { MAX_PUBLISHERS } from "./publisher-order.ts";
-import { ANNOUNCE_RING_MS, RingServer } from "./ring-server.ts";
+import { ANNOUNCE_RING_MS } from "./ring-announcer.ts";
+import { RingServer } from "./ring-server.ts";
 import { Subscribers, type TopicListener } from "./subscribers.ts";
 import { TopicStats } from "./topic-stats.ts";
 

@@ -1,6 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import { GossipService } from "../../../src/gen/hedgerow/v1/gossip_pb.ts";
-import { PeerService } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { isContact } from "../../../src/peers/contacts.ts";
 import { IdleConnections } from "../../../src/peers/idle-connections.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import { countedStore } from "../../../src/store/counted.ts";
@@ -53,8 +52,7 @@ class TrafficCounter implements NetworkObserver {
   onCall(from: string, to: string, method: DescMethod): void {
     const { costs } = this.meter;
     costs.add(from, "calls", method.name);
-    const isContact = method.parent === GossipService || method === PeerService.method.announce;
-    const kind = isContact ? "contacts" : "calls";
+    const kind = isContact(method) ? "contacts" : "calls";
     const { idle, byPeer } = this.#open[kind].getOrInsertComputed(from, () => ({
       idle: new IdleConnections(this.clock),
       byPeer: new Map(),

@@ -133,7 +133,7 @@ func callMethod[R, T any](ctx context.Context, actor Callee[T], method string, a
 	}
 	if err != nil {
 		const problem = "the step of %q was stored, but the reply of %q %v: declare the result as the owner does"
-		return result, newError(ErrHandlerFailed, nil, problem, actor.Key(), method, err)
+		return result, newError(ErrOutcomeUnknown, nil, problem, actor.Key(), method, err)
 	}
 	return result, nil
 }

@@ -40,8 +40,8 @@ type Method1[T, A, R any] string
 //
 //   - [ErrRejected] if the method returns [Reject].
 //   - [ErrNoHandler] if the owner has no such method, and [ErrInvalidArgument] if it cannot take the arguments.
-//   - [ErrHandlerFailed] if the method fails, and then nothing is stored. The same code with the words "was stored" means
-//     that the reply does not fit R.
+//   - [ErrHandlerFailed] if the method fails, and then nothing is stored.
+//   - [ErrOutcomeUnknown] if the reply does not fit R, although the step was stored.
 func (m Method1[T, A, R]) Call(ctx context.Context, actor Callee[T], a A) (R, error) {
 	return callMethod[R](ctx, actor, string(m), encodeArgument(a))
 }

@@ -157,7 +157,7 @@ func TestValueWithoutJSONFailsBeforeAnythingIsStored(t *testing.T) {
 	expectError(t, errOf(ratio.Call(t.Context(), actor, math.NaN())), hedgerow.ErrInvalidArgument, `argument 1 of "ratio" has NaN`)
 	expectError(t, errOf(hedgerow.Method1[tally, int, chan int](ratio).Call(t.Context(), actor, 1)), hedgerow.ErrInvalidArgument, "chan int")
 	expect(t, actor.JSON() == nil, true)
-	expectError(t, errOf(hedgerow.Method1[tally, int, int](ratio).Call(t.Context(), actor, 2)), hedgerow.ErrHandlerFailed, "was stored, but the reply")
+	expectError(t, errOf(hedgerow.Method1[tally, int, int](ratio).Call(t.Context(), actor, 2)), hedgerow.ErrOutcomeUnknown, "was stored, but the reply")
 	expect(t, must(actor.State(t.Context())), "{1}")
 }
 

@@ -89,7 +89,7 @@ function callerError(key: string, error: unknown): unknown {
 function decodeReply(key: string, method: string, text: string): unknown {
   const fail = (problem: string) => {
     const step = `the step of ${JSON.stringify(key)} was stored`;
-    return new HedgerowError("handler_failed", `${step}, but the reply of ${method} ${problem}`);
+    return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
   };
   let result: unknown;
   try {

@@ -57,7 +57,7 @@ def test_a_sender_gets_results_refusals_and_the_errors_of_another_declaration(se
             cluster.send_to_owner(show.key, "reserve")
         assert show.state() == Show({"A4": Hold("bob", hold.until)})
 
-        with raises("handler_failed", "the step of 'shows/7' was stored, but the result .* is dict, not int"):
+        with raises("outcome_unknown", "the step of 'shows/7' was stored, but the result .* is dict, not int"):
             other.call(OtherShow.reserve, "B1")
         reply = cluster.send_to_owner(show.key, '{"method":"reserve","args":["C1"]}')
         assert (json.loads(reply)["guest"], list(show.state().holds)) == ("ann", ["A4", "B1", "C1"])

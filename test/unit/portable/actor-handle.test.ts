@@ -83,7 +83,7 @@ test("an empty reply is null, and the error for a reply that does not fit says t
   expect(await replying("")).toBeNull();
   const message = expect.stringContaining('the step of "c/7" was stored');
   for (const text of ["done", "9007199254740993"])
-    expect(await failureOf(replying(text))).toMatchObject({ code: "handler_failed", message });
+    expect(await failureOf(replying(text))).toMatchObject({ code: "outcome_unknown", message });
 });
 
 test("with passes its options to each call, and unknown options are refused", async () => {

@@ -58,7 +58,7 @@ class ActorHandle(_Handle[Actor]):
 
         Raises `RejectedError` if the method refuses, and the other errors of `send_to_owner`. If the owner declares the
         actor otherwise, it raises `no_handler` for an unknown method and `invalid_argument` for an argument, and
-        nothing has changed. A result of another type raises `handler_failed`, although the step was stored.
+        nothing has changed. A result of another type raises `outcome_unknown`, although the step was stored.
 
         Example:
             price = auction.call(Auction.bid, "ann", amount=10)

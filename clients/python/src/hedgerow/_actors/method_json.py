@@ -99,7 +99,7 @@ class MethodJson:
             return self._result.converter.decode(tree, Decoding())
         except (MisfitError, RecursionError) as error:
             problem = f"the step of {key!r} was stored, but {describe(error, self._result.name)}"
-            raise HedgerowError("handler_failed", f"{problem}: declare the method as its owner does") from None
+            raise HedgerowError("outcome_unknown", f"{problem}: declare the method as its owner does") from None
 
     def _argument_of(self, kind: type, parameter: Parameter) -> _Value:
         whole = f"the parameter {parameter.name!r} of {self.title}"

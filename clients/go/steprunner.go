@@ -33,9 +33,7 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	if failure != nil {
 		return nil, nil, errors.New(failure.Message)
 	}
-	if r.handlers.Version <= 1 {
-		defer r.warnings.warn(unknownFieldWarning, delivery.Key, loaded.Undeclared()...) // after the warning of a loss
-	}
+	defer r.warnings.warn(unknownFieldWarning, delivery.Key, loaded.Undeclared()...) // after the warning of a loss
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
 	}

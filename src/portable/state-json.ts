@@ -70,7 +70,7 @@ export class StateJson {
     if (changed !== null) throw fail(`${changed}: ${REPAIR_FIX}`);
     const isComplete = this.#missingField(state) === undefined;
     // Beside a missing field, an unknown one is the sign of a rename.
-    if (warnings && this.version === 1 && (this.initialFields === "all" || !isComplete)) {
+    if (warnings && (this.initialFields === "all" || !isComplete)) {
       for (const name in state) {
         if (!this.#names.has(name)) warnings.unknownField(key, pathText([name]));
       }

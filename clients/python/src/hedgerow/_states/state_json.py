@@ -97,8 +97,8 @@ class StateJson:
         return _checked_size(key, after, text)
 
     def check_unknown_fields(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
-        """Warns of the stored fields that the type lacks, unless it has a version."""
-        if loaded.objects and self.versions.version == 1:
+        """Warns of the stored fields that the type lacks."""
+        if loaded.objects:
             for field in unknown_fields(loaded.stored, loaded.before):
                 warnings.warn_of_unknown(key, field.path)
 

@@ -111,7 +111,7 @@ export class MessageRelay {
     };
     this.#toStateHandler = {
       ...this.#toOwner,
-      handler: "keyStates for the key's prefix",
+      handler: "actors or keyStates for the key's prefix",
       handles: ({ stateHandlers }, { fields: { step } }) =>
         step?.isAlarm === true
           ? stateHandlers.alarmTimeoutMs(step.prefix ?? "") !== null

@@ -218,7 +218,8 @@ export class KeyQueues {
     const blocked = this.#blockedError(queue, timeoutMs);
     if (blocked !== null) return blocked;
     const problem = `not started in time, ${this.#describe(queue)}`;
-    return new HedgerowError("timeout", `sendToOwner: ${problem}: give a longer timeout`);
+    const fix = "give a longer timeout, or restart the handler's process if it hangs";
+    return new HedgerowError("timeout", `sendToOwner: ${problem}: ${fix}`);
   }
 
   #describe({ message: { key, id }, since }: KeyQueue): string {

@@ -84,7 +84,8 @@ export class StateJson {
     try {
       result = this.#migrate?.(stored, from);
     } catch (cause) {
-      throw stateError(what, key, `has failed: ${messageOf(cause)}`, cause);
+      const fix = `correct migrate, or put the state with its ${VERSION_FIELD}`;
+      throw stateError(what, key, `has failed: ${messageOf(cause)}: ${fix}`, cause);
     }
     const fail = (problem: string) => stateError(`the result of ${what}`, key, problem);
     if (!isObject(result)) throw fail(`is ${kindOf(result)}: return the new state`);

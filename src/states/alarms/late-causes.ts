@@ -2,7 +2,8 @@
 export const LATE_CAUSES = {
   "no-shards":
     "the leader runs without shards, and knows no owner: give all nodes the same --shards",
-  "no-owner": "no node owns their keys: start a service with keyStates, or see `hedgerow doctor`",
+  "no-owner":
+    "no node owns their keys: start a service with these actors, or see `hedgerow doctor`",
   "no-handler":
     "their owner has no handler for them: start its service with onAlarm for the prefix",
   "older-owner": "their owner has a release before 0.6.0: update that node",

@@ -24,7 +24,9 @@ test("without onKey, a message for a key under no state prefix names the prefixe
 
 test("without a service, a message names the handler of its key, and Attach names the prefixes", () => {
   const story = new StepStory({ nodes: 1, attach: () => true });
-  expect(story.errorOf("move")?.message).toContain('a service with keyStates for "games/"');
+  expect(story.errorOf("move")?.message).toContain(
+    'a service with actors or keyStates for "games/"',
+  );
   expect(story.errorOf("move", "other")?.message).toContain("a service with onKey");
   expect(() => attachWith(story.client, "game/")).toThrow('the cluster has "games/"');
 });

@@ -49,7 +49,8 @@ class StateVersions:
         try:
             migrated = self._migrate(stored, version)
         except Exception as error:
-            raise ValueError(f"{failure} migrate has raised {message_of(error)}") from error
+            fix = f"correct migrate, or put the state with its {VERSION_FIELD}"
+            raise ValueError(f"{failure} migrate has raised {message_of(error)}: {fix}") from error
         try:
             if not isinstance(migrated, dict):
                 raise MisfitError(f"is {type(migrated).__name__}, not dict")

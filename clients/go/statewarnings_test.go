@@ -94,7 +94,7 @@ func TestLostPointerOrEntryGetsOneWarning(t *testing.T) {
 	expect(t, logged.count("\n"), 0)
 }
 
-func TestUnknownFieldGetsOneWarningWithoutAVersion(t *testing.T) {
+func TestUnknownFieldGetsOneWarningInEachVersion(t *testing.T) {
 	type state struct {
 		Takings int
 		Holds   map[string]struct{ Seat int }
@@ -108,7 +108,7 @@ func TestUnknownFieldGetsOneWarningWithoutAVersion(t *testing.T) {
 	expect(t, logged.count("secret"), 0)
 
 	handlers.Version, handlers.Migrate = 2, shows.Migrate
-	expect(t, logOfTwoSteps(t, handlers, `{"__hedgerow_version":2,`+fields).count("\n"), 0)
+	expect(t, logOfTwoSteps(t, handlers, `{"__hedgerow_version":2,`+fields).count("Version and Migrate"), 2)
 }
 
 func TestWarningsOfOnePrefixAreBounded(t *testing.T) {

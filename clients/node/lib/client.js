@@ -742,7 +742,7 @@ class StateJson {
     if (changed !== null)
       throw fail(`${changed}: ${REPAIR_FIX}`);
     const isComplete = this.#missingField(state) === undefined;
-    if (warnings && this.version === 1 && (this.initialFields === "all" || !isComplete)) {
+    if (warnings && (this.initialFields === "all" || !isComplete)) {
       for (const name in state) {
         if (!this.#names.has(name))
           warnings.unknownField(key, pathText([name]));
@@ -756,7 +756,8 @@ class StateJson {
     try {
       result = this.#migrate?.(stored, from);
     } catch (cause) {
-      throw stateError(what, key, `has failed: ${messageOf(cause)}`, cause);
+      const fix = `correct migrate, or put the state with its ${VERSION_FIELD}`;
+      throw stateError(what, key, `has failed: ${messageOf(cause)}: ${fix}`, cause);
     }
     const fail = (problem) => stateError(`the result of ${what}`, key, problem);
     if (!isObject(result))
@@ -2429,7 +2430,7 @@ function callerError(key, error) {
 function decodeReply(key, method, text) {
   const fail = (problem) => {
     const step = `the step of ${JSON.stringify(key)} was stored`;
-    return new HedgerowError("handler_failed", `${step}, but the reply of ${method} ${problem}`);
+    return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
   };
   let result;
   try {

@@ -48,7 +48,8 @@ def test_migrate_gets_the_stored_version_and_only_a_change_is_stored(
     assert (int(key.send("0")), key.state, key._stored) == (10 + version, Till(10 + version), json.dumps(stored))
     key.send("5")
     assert json.loads(key._stored or "") == {VERSION: 3, "takings": 15 + version, "later": 1}
-    assert (int(key.send("0")), caplog.messages) == (15 + version, [])
+    assert int(key.send("0")) == 15 + version
+    assert ["has the field 'later', which its type lacks" in message for message in caplog.messages] == [True]
 
 
 def test_the_initial_state_is_not_migrated_and_has_the_version_when_an_alarm_stores_it() -> None:

@@ -86,6 +86,12 @@ test("a keyState warns once of an unknown field, and only beside a missing one",
   expect(warnings).toEqual([{ message, prefix: "a/", key: "a/7", field: "revenue" }]);
 });
 
+test("a second rename without a new version gets the warning too", async () => {
+  const { send, warnings } = showsOf(V3);
+  await send("{}", '{"__hedgerow_version":3,"income":500}');
+  expect(warnings).toMatchObject([{ field: "income" }]);
+});
+
 test("an actor warns of each unknown field, up to 100", async () => {
   const initial = { takings: 0, note: undefined };
   const Show = actor({ prefix: "a/", initial, methods: { read: method(() => {}) } });

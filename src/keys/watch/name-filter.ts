@@ -1,5 +1,3 @@
-import type { WatchedNames } from "./recent-commits.ts";
-
 /** Limits of a filter. Each request carries its bytes, and the leader tests each length for each written key. */
 const MAX_BYTES = 16 * 1024;
 const MAX_LENGTHS = 16;
@@ -18,6 +16,12 @@ export interface NameFilter {
   readonly filterLengths: number[];
 }
 
+/** A node's watched keys and prefixes. */
+interface NameSource {
+  readonly size: number;
+  names(): { readonly keys: readonly string[]; readonly prefixes: readonly string[] };
+}
+
 /** Whether the filter is present, and within the limits. */
 export function isUsableFilter({ filterBits, filterLengths }: NameFilter): boolean {
   return filterBits.length > 0 && filterLengths.length <= MAX_LENGTHS;
@@ -34,7 +38,7 @@ export class NameFilterBuilder {
   #filter: NameFilter | null = null;
   #changesLeft = 0;
 
-  constructor(private readonly source: { readonly size: number; names(): WatchedNames }) {}
+  constructor(private readonly source: NameSource) {}
 
   /** Returns null if the names or the prefixes' lengths are too many. */
   current(): NameFilter | null {

@@ -5,6 +5,15 @@ import type { Timer } from "../runtime/runtime.ts";
 import { isUnanswered } from "../store/outage-logger.ts";
 import type { SessionRow, ShardStore, ShardToken } from "../store/shard-ports.ts";
 
+/** A successful renewal of the node's session. */
+export interface SessionRenewal {
+  /** All sessions of the cluster. */
+  readonly sessions: readonly SessionRow[];
+  /** The data that the renewal has written. */
+  readonly info: string;
+  readonly sentAt: number;
+}
+
 export interface NodeSessionOptions extends Pick<LeaderRole, "runtime" | "logger"> {
   readonly store: ShardStore;
   readonly timing: LeaseTiming;
@@ -15,8 +24,7 @@ export interface NodeSessionOptions extends Pick<LeaderRole, "runtime" | "logger
   readonly agree: () => Promise<void>;
   /** Called when this node must stop. */
   readonly onFatal: (error: HedgerowError) => void;
-  /** Called after each renewal with all sessions of the cluster. */
-  readonly onSessions: (sessions: readonly SessionRow[]) => void;
+  readonly onRenewed: (renewal: SessionRenewal) => void;
   /** Called with the shards that this node no longer holds. */
   readonly onLost: (shards: readonly number[]) => void;
   /** Resolves when no attached process counts on a lost shard any more. Returns null if none does. */
@@ -100,15 +108,15 @@ export class NodeSession {
 
   async #renew(): Promise<void> {
     if (this.#stopped) return;
-    const { timing, runtime, logger, onSessions, onFatal } = this.options;
+    const { timing, runtime, logger, onRenewed, onFatal } = this.options;
     this.#timer?.cancel();
     const sentAt = runtime.clock.now();
     let pauseMs = timing.retryMs;
     try {
-      const sessions = await this.#heartbeat();
+      const renewal = await this.#heartbeat();
       this.#failure = null;
-      pauseMs = sessions === null ? 0 : sentAt + timing.renewEveryMs - runtime.clock.now();
-      if (sessions !== null) onSessions(sessions);
+      pauseMs = renewal === null ? 0 : sentAt + timing.renewEveryMs - runtime.clock.now();
+      if (renewal !== null) onRenewed(renewal);
     } catch (error) {
       if (this.#stopped) return; // `close` reports a store that fails
       if (HedgerowError.is(error, "wrong_cluster")) return onFatal(error);
@@ -121,7 +129,7 @@ export class NodeSession {
   }
 
   /** Renews or opens the session. Returns null if the session had ended, or the renewals have stopped. */
-  async #heartbeat(): Promise<SessionRow[] | null> {
+  async #heartbeat(): Promise<SessionRenewal | null> {
     const { store, timing, runtime, ownership, info, agree } = this.options;
     const { clock, random } = runtime;
     // A response after the lease is worthless, so the call ends with the lease.
@@ -139,7 +147,8 @@ export class NodeSession {
     }
     const id = ownership.sessionId as string;
     const sentAt = clock.now();
-    const sessions = await store.heartbeat({ id, info: info() }, call);
+    const written = info();
+    const sessions = await store.heartbeat({ id, info: written }, call);
     if (this.#stopped) return null;
     this.expire();
     if (sessions === null) {
@@ -150,7 +159,7 @@ export class NodeSession {
     this.#expiry?.cancel();
     const leftMs = ownership.deadline - clock.now();
     if (leftMs < Infinity) this.#expiry = clock.schedule(leftMs, () => this.expire());
-    return sessions;
+    return { sessions, info: written, sentAt };
   }
 
   #lose(shards: readonly number[]): void {

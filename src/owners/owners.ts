@@ -96,6 +96,7 @@ export class Owners {
       onLost: (claims) => this.#observers.notify([], claims),
       ask: async (holder, given, call) =>
         (await peers.unary(holder, releaseShards, { shards: [...given] }, call)).released,
+      notify: (other, session, call) => peers.unary(other, releaseShards, { session }, call),
     });
     this.shardHolder = shardHolder;
     const messages = new KeyMessages({
@@ -116,10 +117,14 @@ export class Owners {
     });
     this.messages = messages;
     this.routes = [
-      serve(releaseShards, async ({ shards: asked }) => {
+      serve(releaseShards, async ({ shards: asked, session }) => {
         if (asked.length > shards) {
           const message = `releaseShards: ${asked.length} shards, but the cluster has ${shards}`;
           throw new HedgerowError("invalid_argument", message);
+        }
+        if (asked.length === 0) {
+          shardHolder.onNotice(session);
+          return {};
         }
         return { released: [...(await shardHolder.release(asked))] };
       }),

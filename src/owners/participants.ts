@@ -15,18 +15,20 @@ export interface Participant {
   readonly missing: readonly string[];
   /** Set if the node grants its shards to attached processes, which may outlive it. */
   readonly grants?: true | undefined;
+  /** Grows when the process joins or leaves the placement, and orders its announcements. Older releases have none. */
+  readonly revision?: number | undefined;
 }
 
 export function encodeParticipant(participant: Participant): string {
-  const { address, endpoint, incarnation, missing, grants } = participant;
-  return JSON.stringify({ address, endpoint, incarnation, missing, grants });
+  const { address, endpoint, incarnation, missing, grants, revision } = participant;
+  return JSON.stringify({ address, endpoint, incarnation, missing, grants, revision });
 }
 
 /** Returns null if the text describes no participant. */
 export function decodeParticipant(info: string): Participant | null {
   try {
     const fields = JSON.parse(info) as Partial<Participant>;
-    const { address, endpoint, incarnation, missing, grants } = fields;
+    const { address, endpoint, incarnation, missing, grants, revision } = fields;
     const isValid =
       typeof address === "string" &&
       typeof incarnation === "number" &&
@@ -35,7 +37,11 @@ export function decodeParticipant(info: string): Participant | null {
       missing.every((each) => typeof each === "string") &&
       (endpoint === null || typeof endpoint === "string");
     if (!isValid) return null;
-    return { address, endpoint, incarnation, missing, ...(grants === true && { grants }) };
+    const optional = {
+      ...(grants === true && { grants }),
+      ...(Number.isSafeInteger(revision) && { revision }),
+    };
+    return { address, endpoint, incarnation, missing, ...optional };
   } catch {
     return null; // not JSON
   }

@@ -2,8 +2,14 @@ import { type HedgerowError, messageOf } from "../errors.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions, Timer } from "../runtime/runtime.ts";
-import type { SessionRow, ShardRow, ShardToken } from "../store/shard-ports.ts";
-import { NodeSession, type NodeSessionOptions, Ownership } from "./node-session.ts";
+import type { ShardRow, ShardToken } from "../store/shard-ports.ts";
+import { Announcements } from "./announcements.ts";
+import {
+  NodeSession,
+  type NodeSessionOptions,
+  Ownership,
+  type SessionRenewal,
+} from "./node-session.ts";
 import {
   decodeParticipant,
   encodeParticipant,
@@ -40,7 +46,7 @@ export interface ShardStats {
 
 interface ShardHolderOptions extends Omit<
   NodeSessionOptions,
-  "ownership" | "info" | "onSessions" | "onLost" | "grantsEnded"
+  "ownership" | "info" | "onRenewed" | "onLost" | "grantsEnded"
 > {
   readonly shards: number;
   readonly placement: ShardPlacement;
@@ -50,15 +56,14 @@ interface ShardHolderOptions extends Omit<
    * Whether a member is passive. Passive members have no vote on which node is cut off. Default: no member is passive.
    */
   readonly isPassive?: ((address: string) => boolean) | undefined;
-  /**
-   * Asks a node to release shards, and returns the shards that are free now. An empty list only notifies the node of a
-   * changed session.
-   */
+  /** Asks a node to release shards, and returns the shards that are free now. */
   readonly ask: (
     address: string,
     shards: readonly ShardToken[],
     options: CallOptions,
   ) => Promise<readonly ShardToken[]>;
+  /** Notifies a node of a changed session. `info`: the data of this node's session; empty: another session has ended. */
+  readonly notify: (address: string, info: string, options: CallOptions) => Promise<unknown>;
   readonly onGained?: (claims: readonly ShardClaim[]) => void;
   readonly onLost?: (claims: readonly ShardClaim[]) => void;
 }
@@ -68,7 +73,8 @@ interface ShardHolderOptions extends Omit<
  * them to another node. Each shard is a lock with at most one holder.
  *
  * `NodeSession` renews the one row that holds all shards of this node, and reads the sessions of the other nodes.
- * `Participants` turns these sessions into the nodes of the placement. `Ownership` knows which shards are held, and
+ * `Announcements` adds the changes that these nodes have sent since, and `Participants` turns the result into the nodes
+ * of the placement. `Ownership` knows which shards are held, and
  * until when. Each held shard has a `ShardClaim`. `Reachability` decides whether this node must leave its shards to
  * others.
  */
@@ -76,6 +82,11 @@ export class ShardHolder {
   readonly #ownership: Ownership;
   readonly #session: NodeSession;
   readonly #participants: Participants;
+  readonly #announcements = new Announcements();
+  /** This node as of its last renewal; null before the first. */
+  #renewedSelf: Participant | null = null;
+  /** The last revision of this node that it has announced. */
+  #announcedRevision = -1;
   /** Claims by shard, including ended claims whose work still runs. */
   readonly #claims = new Map<number, ShardClaim>();
   /** Shards that other nodes have released for this one. */
@@ -123,7 +134,7 @@ export class ShardHolder {
       onFatal,
       ownership: this.#ownership,
       info: () => encodeParticipant(this.#participant),
-      onSessions: (sessions) => this.#onSessions(sessions),
+      onRenewed: (renewal) => this.#onRenewed(renewal),
       onLost: (shards) => {
         this.#endClaims(shards);
         this.#checkNow();
@@ -137,9 +148,10 @@ export class ShardHolder {
 
   /** Lets this node own shards under an endpoint; null: hands all shards over. The first call opens the session. */
   async participate(endpoint: string | null): Promise<void> {
-    this.#self = { ...this.#self, endpoint: this.#stopping ? null : endpoint };
+    const next = this.#stopping ? null : endpoint;
+    const revision = (this.#self.revision ?? 0) + Number(next !== this.#self.endpoint);
+    this.#self = { ...this.#self, endpoint: next, revision };
     await this.#session.refresh();
-    this.#notifyOthers();
     // After a short time without an endpoint the placement may not have changed, although shards were dropped.
     if (endpoint !== null) this.#checkNow();
   }
@@ -223,13 +235,19 @@ export class ShardHolder {
     this.#checkNow();
   }
 
+  /** Handles another node's notice of a changed session. Reads all sessions unless `info` describes that node. */
+  onNotice(info: string): void {
+    const participant = decodeParticipant(info);
+    if (participant === null) return void this.#session.refresh();
+    this.#announcements.add(participant, this.options.runtime.clock.now());
+    if (!this.#stopped) this.#updateParticipants();
+  }
+
   /** Handles another node's request for shards that it should hold. Returns the shards that are free now. */
   async release(shards: readonly ShardToken[]): Promise<readonly ShardToken[]> {
-    if (shards.length === 0) {
-      void this.#session.refresh();
-      return [];
-    }
-    if (shards.some(({ shard }) => this.isOwn(shard))) {
+    const hasOwn = () => shards.some(({ shard }) => this.isOwn(shard));
+    if (hasOwn()) await this.#participants.settled();
+    if (hasOwn()) {
       // The other node knows a session that this node has not seen yet.
       await this.#session.refresh();
       await this.#participants.settled();
@@ -298,12 +316,12 @@ export class ShardHolder {
     return this.claim(shard) === null && !this.#claims.get(shard)?.granted;
   }
 
-  #onSessions(sessions: readonly SessionRow[]): void {
+  #onRenewed({ sessions, info: written, sentAt }: SessionRenewal): void {
     const { sessionId } = this.#ownership;
     const others = sessions
       .filter(({ id }) => id !== sessionId)
       .flatMap(({ info }) => decodeParticipant(info) ?? []);
-    this.#addresses = others.map(({ address }) => address);
+    this.#announcements.onRead(others, sentAt);
     const { self, isPassive = () => false } = this.options;
     this.#followsGranter = others.some(({ address, grants }) => grants && address === self.address);
     const voters = isPassive(self.address)
@@ -318,9 +336,20 @@ export class ShardHolder {
       this.#session.replace();
     }
     this.#isCutOff = isCutOff;
-    const participants = [this.#participant, ...others].filter(({ endpoint }) => endpoint !== null);
-    this.#participants.update(participants);
+    this.#renewedSelf = this.#participant;
+    this.#updateParticipants();
     this.#schedule();
+    const { revision = 0 } = decodeParticipant(written) ?? {};
+    if (revision > this.#announcedRevision) this.#notifyOthers(written);
+    this.#announcedRevision = revision;
+  }
+
+  #updateParticipants(): void {
+    if (this.#renewedSelf === null) return;
+    const { others } = this.#announcements;
+    this.#addresses = others.map(({ address }) => address);
+    const all = [this.#renewedSelf, ...others];
+    this.#participants.update(all.filter(({ endpoint }) => endpoint !== null));
   }
 
   #endClaims(shards: readonly number[], by: ClaimEnd = "lost"): void {
@@ -410,7 +439,7 @@ export class ShardHolder {
     await store.end(silent, { timeoutMs: timing.leaseMs });
     await this.#session.refresh();
     const rank = this.#addresses.filter((address) => address < this.#self.address).length;
-    if (rank < NOTIFIERS) this.#notifyOthers();
+    if (rank < NOTIFIERS) this.#notifyOthers("");
   }
 
   async #releaseShards(): Promise<void> {
@@ -492,9 +521,9 @@ export class ShardHolder {
   }
 
   /** Notifies other nodes of a changed session, which they would otherwise notice at their next renewals. */
-  #notifyOthers(): void {
+  #notifyOthers(info: string): void {
     for (const address of this.#addresses) {
-      this.options.ask(address, [], { timeoutMs: ASK_TIMEOUT_MS }).catch(() => {}); // the next renewal has the change
+      this.options.notify(address, info, { timeoutMs: ASK_TIMEOUT_MS }).catch(() => {}); // the next renewal has the change
     }
   }
 

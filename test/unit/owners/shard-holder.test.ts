@@ -122,8 +122,8 @@ testSeeds(
 );
 
 test.each([
-  ["deadline", [1]],
-  ["patience", [62]],
+  ["deadline", [61]],
+  ["patience", [122]],
 ] as const)("control: a shard has two owners if nodes break the rule '%s'", (broken, seeds) => {
   expectFound(seeds, (seed) => chaos(seed, broken).violations, /: \d+ has /);
 });

@@ -21,6 +21,10 @@ import {
 /** Maximum definitions whose next times the node remembers between calls. */
 const MAX_WORKERS = 10_000;
 const MAX_WAITING = 10_000;
+/** Maximum running attempts whose timeouts the node remembers. */
+const MAX_RUNNING = 10_000;
+/** Milliseconds without a renewal after which a client may have crashed. Clients renew each second. */
+const RENEWAL_OVERDUE_MS = 2_000;
 
 export interface RunRequest {
   readonly definition: ScheduleDefinition;
@@ -59,6 +63,8 @@ export class ClientRuns {
    */
   readonly #workers = new RecentMap<string, ScheduleWorker>(MAX_WORKERS);
   readonly #waiting = new Set<RunRequest>();
+  /** The attempt that this node has last seen running, by the schedule's name. It saves each renewal a read. */
+  readonly #running = new RecentMap<string, { token: string; timeoutAt: number }>(MAX_RUNNING);
 
   constructor(
     private readonly parts: ScheduleParts,
@@ -105,22 +111,25 @@ export class ClientRuns {
     const { run, held } = started;
     const { name: lock, token, heldForMs } = held;
     held.lease.invalidate(Number(token)); // the client renews the lock
+    this.#running.set(request.definition.name, { token, timeoutAt: timeoutAt(started.state) });
+    this.#host(request.definition.name, token);
     return { ...known, leased: { run, lock, token, heldForMs: reportedLeaseMs(heldForMs) } };
   }
 
   /** Renews the schedule's lock. Throws `claim_lost` if the attempt has ended. */
   async renew(name: string, token: string, call: CallOptions) {
-    const state = await this.#stateWith(name, token, call);
-    if (openRun(state)?.token !== token) throw runLostError(name);
-    const overdueMs = this.#overdueMs(state);
-    if (overdueMs >= LINGER_MS) {
-      // The lock is left to expire, since the client may not get this response.
-      await this.#record(name, state, timedOutResult(state.timeoutMs ?? 0), token, call);
-      throw runLostError(name);
-    }
-    const lock = `${SCHEDULE_PREFIX}${name}`;
-    const { heldForMs } = await this.parts.locks.leases.renew(lock, SCHEDULE_LEASE_MS, token, call);
-    return { heldForMs, isTimedOut: overdueMs >= 0 };
+    const { runtime, locks } = this.parts;
+    const known = this.#running.get(name);
+    // Before its timeout an attempt ends with its lock, so the renewal itself fails then.
+    const isInTime = known?.token === token && wallMs(runtime.clock) < known.timeoutAt;
+    const isTimedOut = !isInTime && (await this.#checkTimeout(name, token, call));
+    const { heldForMs } = await locks.leases
+      .renew(`${SCHEDULE_PREFIX}${name}`, SCHEDULE_LEASE_MS, token, call)
+      .catch((error: unknown) => {
+        throw HedgerowError.is(error, "claim_lost") ? runLostError(name) : error;
+      });
+    this.#host(name, token);
+    return { heldForMs, isTimedOut };
   }
 
   /**
@@ -135,9 +144,31 @@ export class ClientRuns {
       state = await this.#record(name, state, actual, token, call);
     }
     await this.parts.locks.leases.release(`${SCHEDULE_PREFIX}${name}`, token, call);
+    this.parts.peers.hosted.end(name, token);
     const run = state.runs.find((each) => each.token === token) as StoredRun;
     if (run.outcome === "interrupted" && end.outcome !== "interrupted") throw runLostError(name);
     return run;
+  }
+
+  /** Lets other nodes follow the attempt until its next renewal is overdue. */
+  #host(name: string, token: string): void {
+    const { clock } = this.parts.runtime;
+    const overdueAt = clock.now() + RENEWAL_OVERDUE_MS;
+    this.parts.peers.hosted.host(name, token, () => overdueAt - clock.now());
+  }
+
+  /** Returns whether the attempt's timeout has passed. Throws `claim_lost` if the attempt has ended, or must end now. */
+  async #checkTimeout(name: string, token: string, call: CallOptions): Promise<boolean> {
+    const state = await this.#stateWith(name, token, call);
+    if (openRun(state)?.token !== token) throw runLostError(name);
+    const overdueMs = this.#overdueMs(state);
+    if (overdueMs >= LINGER_MS) {
+      // The lock is left to expire, since the client may not get this response.
+      await this.#record(name, state, timedOutResult(state.timeoutMs ?? 0), token, call);
+      throw runLostError(name);
+    }
+    this.#running.set(name, { token, timeoutAt: timeoutAt(state) });
+    return overdueMs >= 0;
   }
 
   #workerFor(definition: ScheduleDefinition): ScheduleWorker {
@@ -158,8 +189,8 @@ export class ClientRuns {
   }
 
   /** Milliseconds since the timeout of the running attempt; negative before it. */
-  #overdueMs({ runs: [run], timeoutMs = Infinity }: ScheduleState): number {
-    return wallMs(this.parts.runtime.clock) - (run?.began ?? 0) - timeoutMs;
+  #overdueMs(state: ScheduleState): number {
+    return wallMs(this.parts.runtime.clock) - timeoutAt(state);
   }
 
   async #record(
@@ -177,9 +208,15 @@ export class ClientRuns {
     } catch (error) {
       throw HedgerowError.is(error, "fenced") ? runLostError(name) : error;
     }
+    if (this.#running.get(name)?.token === token) this.#running.delete(name);
     monitor.onRunEnded(name, ended);
     return ended;
   }
+}
+
+/** Time of the running attempt's timeout, in milliseconds since the epoch. */
+function timeoutAt({ runs: [run], timeoutMs = Infinity }: ScheduleState): number {
+  return (run?.began ?? 0) + timeoutMs;
 }
 
 function runLostError(name: string): HedgerowError {

@@ -13,7 +13,7 @@ export function endRun(
 ): ScheduleState {
   const [run, ...older] = state.runs as [StoredRun, ...StoredRun[]];
   const reason = error?.slice(0, MAX_ERROR_LENGTH).toWellFormed();
-  const runs = [{ ...run, ended: now, outcome, error: reason }, ...older];
+  const runs = [{ ...run, host: undefined, ended: now, outcome, error: reason }, ...older];
   const ended = { ...state, runs, retries: undefined, timeoutMs: undefined };
   if (outcome === "interrupted") return ended;
   const progress = run.manual ? state.progress : { ...state.progress, done: true };

@@ -4,11 +4,15 @@ import { HedgerowError, messageOf } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type { Logger } from "../observe/logger.ts";
 import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+import type { Runtime } from "../runtime/runtime.ts";
+import { CHECK_RUN_MS, HostedRuns } from "./hosted-runs.ts";
 import { ignoresPauses, lacksExtendedCron } from "./older-releases.ts";
 
-const { wakeSchedule } = ClaimService.method;
+const { followRun, wakeSchedule } = ClaimService.method;
 
 const WAKE_TIMEOUT_MS = 2_000;
+/** A silent host delays the takeover of its attempt by this time. */
+const FOLLOW_TIMEOUT_MS = 750;
 
 interface WakeUp {
   readonly name: string;
@@ -16,6 +20,8 @@ interface WakeUp {
 }
 
 export interface SchedulePeersOptions {
+  readonly runtime: Runtime;
+  readonly shutdown: AbortSignal;
   readonly logger: Logger;
   readonly peers: Peers;
   readonly self: Address;
@@ -29,7 +35,11 @@ export interface SchedulePeersOptions {
 export class SchedulePeers {
   readonly routes: readonly PeerRoute[] = [
     serve(wakeSchedule, async (wakeUp) => ({ declared: this.onWakeUp(wakeUp) })),
+    serve(followRun, async ({ name, token, follower }) => ({
+      waitMs: this.isMember(follower) ? this.hosted.follow(name, token, follower) : 0,
+    })),
   ];
+  readonly hosted: HostedRuns;
   /** The wake-ups in progress. */
   readonly notices = new PendingNotices();
 
@@ -37,7 +47,16 @@ export class SchedulePeers {
   constructor(
     private readonly options: SchedulePeersOptions,
     private readonly onWakeUp: (wakeUp: WakeUp) => boolean,
-  ) {}
+  ) {
+    this.hosted = new HostedRuns(options.runtime.clock, options.shutdown, (name, followers) => {
+      const members = followers.filter((follower) => this.isMember(follower));
+      this.#wakeEach(members, { name, deleted: false });
+    });
+  }
+
+  get self(): Address {
+    return this.options.self;
+  }
 
   isMember(address: Address): boolean {
     return this.options.members().includes(address);
@@ -67,12 +86,25 @@ export class SchedulePeers {
 
   /** Makes the workers of all nodes read a schedule again. A node that misses the message reads it at its next time. */
   wakeAll(name: string, { deleted = false } = {}): void {
-    const { members, logger } = this.options;
-    for (const member of members()) {
-      const woken = this.#wake(member, { name, deleted }).catch((error) =>
-        logger.debug("wake-up missed", { member, error: messageOf(error) }),
-      );
-      void this.notices.add(woken);
+    this.#wakeEach(this.options.members(), { name, deleted });
+  }
+
+  /** Asks an attempt's host whether it renews the lock. Returns the milliseconds until the next call; 0: poll the lock. */
+  async followRun(
+    host: Address,
+    name: string,
+    token: string,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const { peers, self, logger } = this.options;
+    if (host === self) return this.hosted.follow(name, token, self);
+    const call = { timeoutMs: FOLLOW_TIMEOUT_MS, signal };
+    try {
+      const { waitMs } = await peers.unary(host, followRun, { name, token, follower: self }, call);
+      return Math.min(waitMs, CHECK_RUN_MS.other);
+    } catch (error) {
+      logger.debug("cannot follow an attempt", { schedule: name, host, error: messageOf(error) });
+      return 0;
     }
   }
 
@@ -90,6 +122,15 @@ export class SchedulePeers {
       });
     const responses = await Promise.all(members.map(declares));
     return members.filter((_, i) => responses[i]);
+  }
+
+  #wakeEach(members: readonly Address[], wakeUp: WakeUp): void {
+    for (const member of members) {
+      const woken = this.#wake(member, wakeUp).catch((error) =>
+        this.options.logger.debug("wake-up missed", { member, error: messageOf(error) }),
+      );
+      void this.notices.add(woken);
+    }
   }
 
   async #wake(member: Address, wakeUp: WakeUp, signal?: AbortSignal): Promise<boolean> {

@@ -45,6 +45,8 @@ export interface Contender {
   readonly name: string;
   /** Address of its node; empty for a client. */
   readonly address: string;
+  /** Address of the node that takes the lock, also for a client. */
+  readonly host: string;
   /** When the process declared the schedule. */
   readonly declaredAt: number;
   /** Whether its expression and zone have yet to replace the stored ones. */
@@ -206,7 +208,7 @@ export class SchedulePlan {
       const crashes = this.state.crashes + Number(!open.manual && !isOvertaken);
       const runs = this.state.runs.slice(1);
       this.#set({ runs, crashes, retries: undefined, timeoutMs: undefined });
-      this.#record({ ...open, ...crashed });
+      this.#record({ ...open, ...crashed, host: undefined });
     }
     const { time, attempt, done } = this.state.progress;
     if (isOvertaken && !done && attempt > 0) this.#record({ time, attempt, node: "", ...crashed });
@@ -346,9 +348,9 @@ export class SchedulePlan {
   }
 
   #begin(which: Pick<StoredRun, "time" | "attempt" | "manual">): StoredRun {
-    const { name: node, address, definition } = this.contender;
+    const { name: node, address, host, definition } = this.contender;
     const { retries, timeoutMs } = definition;
-    const run = { ...which, node, began: this.now, token: this.token };
+    const run = { ...which, node, began: this.now, token: this.token, host };
     this.#set({ runs: [run, ...this.state.runs], retries, timeoutMs: timeoutMs ?? undefined });
     if (!this.isOverruled) this.#set({ declaredBy: address });
     return run;

@@ -12,6 +12,7 @@ import {
   unmaskExpression,
 } from "./older-releases.ts";
 import {
+  openRun,
   parsePauseChange,
   parseProgress,
   parseRuns,
@@ -61,6 +62,21 @@ export class ScheduleRows {
   async read(name: string, call: CallOptions): Promise<StoredSchedule> {
     const [state, copy, pauseChange] = await Promise.all([
       this.#readState(name, call),
+      this.#readCopy(name, call),
+      this.pauseChange(name, call),
+    ]);
+    return { state, ...copy, pauseChange };
+  }
+
+  /** Like `read`, but reads only the state if that has a running attempt, and then returns the attempt. */
+  async readUnlessRunning(
+    name: string,
+    call: CallOptions,
+  ): Promise<StoredSchedule | { readonly running: StoredRun }> {
+    const state = await this.#readState(name, call);
+    const running = state === null || state === "damaged" ? undefined : openRun(state);
+    if (running !== undefined) return { running };
+    const [copy, pauseChange] = await Promise.all([
       this.#readCopy(name, call),
       this.pauseChange(name, call),
     ]);

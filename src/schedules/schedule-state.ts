@@ -34,6 +34,8 @@ export interface StoredRun {
   readonly manual?: true | undefined;
   /** Fencing token of the schedule's lock during the attempt. */
   readonly token?: string | undefined;
+  /** Address of the node that has begun the attempt, while it runs. Releases before 0.7.0 write none. */
+  readonly host?: string | undefined;
   /** Set if a pause has skipped the time. */
   readonly paused?: true | undefined;
 }
@@ -186,6 +188,7 @@ const RUN: Checks<StoredRun> = {
   error: optional(isText),
   manual: optional(isTrue),
   token: optional(isText),
+  host: optional(isText),
   paused: optional(isTrue),
 };
 const PAUSE: Checks<Pause> = { from: isTime, until: optional(isTime), keepsRun: optional(isTrue) };

@@ -1,6 +1,7 @@
 import { SCHEDULE_PREFIX } from "../api/checks/schedules.ts";
 import { HedgerowError } from "../errors.ts";
 import type { CallLimiter } from "../concurrency/call-limiter.ts";
+import { leaseTiming } from "../lease/timing.ts";
 import type { HeldLock } from "../lock/held-lock.ts";
 import type { Locks } from "../lock/locks.ts";
 import type { NamedLock } from "../lock/lock-leases.ts";
@@ -9,16 +10,20 @@ import { Operation } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
 import { withdrawRun } from "./end-run.ts";
+import { RunFollower } from "./run-follower.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
 import type { ScheduleMonitor } from "./schedule-monitor.ts";
 import type { SchedulePeers } from "./schedule-peers.ts";
 import { type Contender, SchedulePlan } from "./schedule-plan.ts";
-import type { ScheduleRows } from "./schedule-rows.ts";
+import type { ScheduleRows, StoredSchedule } from "./schedule-rows.ts";
 import type { ScheduleState, StoredRun } from "./schedule-state.ts";
 
 /** Lease of a schedule's lock in milliseconds. It must differ from that of older releases. */
 export const SCHEDULE_LEASE_MS = 9_000;
 
+const TIMING = leaseTiming(SCHEDULE_LEASE_MS);
+/** Remaining milliseconds of a held lock at which its renewal is a second overdue. */
+const OVERDUE_AT_MS = TIMING.holdMs - TIMING.renewEveryMs - 1_000;
 /** Maximum milliseconds between reads of the wall clock, which may be changed. A greater jump ends a sleep. */
 const CHECK_EVERY_MS = 60_000;
 /** Back-off in milliseconds while the lock is taken or a call fails. `longestIdle` applies while no run is due. */
@@ -81,11 +86,12 @@ export function wallMs(clock: Clock): number {
  * Waits for the attempts of one schedule on behalf of one process: this node's program, or a client.
  *
  * The worker sleeps until the next time without any call. Then it reads the rows, and takes the schedule's lock only if
- * the `SchedulePlan` has something to write. While another process runs the job it keeps trying, since that process may
- * crash.
+ * the `SchedulePlan` has something to write. While another process runs the job, the worker's `RunFollower` waits for
+ * the end. Without a confirmation from that process's node the worker keeps trying the lock, since it may have crashed.
  */
 export class ScheduleWorker {
   readonly #sleepers = new Set<() => void>();
+  readonly #follower: RunFollower;
   #declaredAt: number;
   #isNew = false;
   readonly #unstartedTokens = new RecentMap<string, true>(MAX_UNSTARTED);
@@ -116,6 +122,7 @@ export class ScheduleWorker {
     private readonly parts: ScheduleParts,
   ) {
     this.#declaredAt = this.#now();
+    this.#follower = new RunFollower(definition.name, parts.runtime.clock, parts.peers);
   }
 
   /** Whether the rows have been compared with this worker's expression and zone since `declare`. */
@@ -141,6 +148,7 @@ export class ScheduleWorker {
     this.#wakes++;
     this.#expectsRun = false;
     this.#pollAt = 0;
+    this.#follower.reset();
     for (const wake of this.#sleepers) wake();
   }
 
@@ -185,7 +193,10 @@ export class ScheduleWorker {
     using operation = new Operation(runtime.clock, "schedule", { signal }, Infinity);
     try {
       this.failure = null;
-      return await polls.run(operation, 0, () => this.#poll(name, signal));
+      if (this.#follower.isConfirmed && (await this.#waitsForRun(signal))) return null;
+      const started = await polls.run(operation, 0, () => this.#poll(name, signal));
+      if (started === null) await this.#waitsForRun(signal);
+      return started;
     } catch (error) {
       if (signal.aborted) return null;
       this.failure = HedgerowError.from(error);
@@ -194,35 +205,62 @@ export class ScheduleWorker {
       return null;
     } finally {
       // The poll may have read the rows before the change that woke the worker.
-      if (wakes !== this.#wakes) this.#pollAt = 0;
+      if (wakes !== this.#wakes) {
+        this.#pollAt = 0;
+        this.#follower.reset();
+      }
     }
+  }
+
+  /** Postpones the next poll if the host of another process's attempt confirms that attempt. */
+  async #waitsForRun(signal: AbortSignal): Promise<boolean> {
+    const waitMs = await this.#follower.check(signal);
+    if (waitMs > 0) this.#pollAt = this.#now() + waitMs;
+    return waitMs > 0;
   }
 
   async #poll(name: string, signal: AbortSignal): Promise<StartedRun | null> {
     const expectsRun = this.#expectsRun;
     this.#expectsRun = false;
-    const plan = expectsRun ? null : await this.#plan(name, signal);
+    const { rows, peers } = this.parts;
+    const schedule = this.definition.name;
+    const read = expectsRun ? null : await rows.readUnlessRunning(schedule, { signal });
+    const running = read !== null && "running" in read ? read.running : null;
+    const plan = read === null || "running" in read ? null : this.#plan(name, read);
+    if (running === null) this.#follower.follow(null);
     if (plan?.isChanged === false) return this.#schedulePoll(plan);
-    const held = await tryScheduleLock(this.parts, this.definition.name, signal);
-    if (held === null) {
-      const isIdle = plan?.run === null && plan.recorded.length === 0;
-      const afterBackoff = this.#afterBackoff(isIdle ? BACKOFF_MS.longestIdle : BACKOFF_MS.longest);
-      this.#pollAt = isIdle ? Math.min(afterBackoff, plan.pollAt) : afterBackoff;
-      return null;
-    }
+    const held = await tryScheduleLock(this.parts, schedule, signal);
+    this.#follower.follow(held === null ? running : null);
+    if (held === null) return this.#scheduleRetry(plan);
+    // Other workers may read the attempt before its writes have returned.
+    peers.hosted.host(schedule, held.token, () => held.heldForMs - OVERDUE_AT_MS);
     let started: StartedRun | null = null;
     try {
-      started = await this.#writePlan(await this.#plan(name, signal, held.token), held, signal);
+      const stored = await rows.read(schedule, { signal });
+      started = await this.#writePlan(this.#plan(name, stored, held.token), held, signal);
       return started;
     } finally {
-      if (started === null) await held.release();
+      if (started === null) {
+        await held.release();
+        peers.hosted.end(schedule, held.token);
+      }
     }
   }
 
-  async #plan(name: string, signal: AbortSignal, token?: string): Promise<SchedulePlan> {
+  /** Sets the next read after a poll that found the lock held. */
+  #scheduleRetry(plan: SchedulePlan | null): null {
+    const isIdle = plan?.run === null && plan.recorded.length === 0;
+    const afterBackoff = this.#afterBackoff(isIdle ? BACKOFF_MS.longestIdle : BACKOFF_MS.longest);
+    // A heartbeat without an age expires a lease after this node has first seen it.
+    const expiresInMs = Math.ceil(TIMING.takeOverAgeMs - this.#follower.unconfirmedMs);
+    const expiresAt = expiresInMs > 0 ? this.#now() + expiresInMs + 1 : Infinity;
+    this.#pollAt = Math.min(afterBackoff, isIdle ? plan.pollAt : expiresAt);
+    return null;
+  }
+
+  #plan(name: string, stored: StoredSchedule, token?: string): SchedulePlan {
     const { definition, address } = this;
-    const { rows, peers } = this.parts;
-    const stored = await rows.read(definition.name, { signal });
+    const { peers } = this.parts;
     const own = {
       declaredAt: this.#declaredAt,
       isNew: this.#isNew,
@@ -231,7 +269,7 @@ export class ScheduleWorker {
       refusal: this.#currentRefusal() ?? this.refusal,
     };
     const isMember = (member: string) => peers.isMember(member);
-    const contender: Contender = { ...own, definition, name, address, isMember };
+    const contender: Contender = { ...own, definition, name, address, host: peers.self, isMember };
     return new SchedulePlan(stored, contender, this.#now(), token);
   }
 

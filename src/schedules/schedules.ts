@@ -28,12 +28,11 @@ const DECLARED_TWICE =
   "a schedule is declared twice on this node, and only the first job runs: give each job its own name";
 
 export interface SchedulesOptions
-  extends SchedulePeersOptions, Pick<ScheduleAdminOptions, "runtime" | "locks" | "lockRows"> {
+  extends SchedulePeersOptions, Pick<ScheduleAdminOptions, "locks" | "lockRows"> {
   readonly log: Pick<Log, "put" | "reader" | "writer">;
   /** Name of this node in histories. */
   readonly name: string;
   readonly leadership: Leadership;
-  readonly shutdown: AbortSignal;
 }
 
 /**
@@ -161,6 +160,7 @@ export class Schedules {
         const started = await worker.next(name, schedule.stopping);
         if (started === null) return;
         const isDone = await runJob(this.#parts, schedule, started);
+        this.#parts.peers.hosted.end(worker.definition.name, started.held.token);
         if (!isDone) worker.wake();
       }
     } catch (error) {

@@ -17,6 +17,7 @@ function planAfter(time: number, now: number): SchedulePlan {
   const own = {
     name: "a",
     address: "a:1",
+    host: "a:1",
     declaredAt: 0,
     isNew: false,
     unstartedTokens: new Set<string>(),

@@ -1,0 +1,95 @@
+import type { Address } from "../rpc/port.ts";
+import { onAbort } from "../runtime/abort.ts";
+import { RecentMap } from "../runtime/recent-map.ts";
+import type { Clock, Timer } from "../runtime/runtime.ts";
+
+/** Maximum remembered attempts. An attempt stays if its client crashes, or reports the end to another node. */
+const MAX_RUNS = 10_000;
+/** Number of followers of an attempt that check often, and so notice a crash of this node. */
+const MONITORS = 2;
+/** Milliseconds between the checks of a monitor, and of any other follower. */
+export const CHECK_RUN_MS = { monitor: 1_000, other: 30_000 };
+/** Milliseconds without a check after which another follower replaces a monitor. */
+const MONITOR_EXPIRY_MS = 3 * CHECK_RUN_MS.monitor;
+
+interface HostedRun {
+  readonly token: string;
+  /** Milliseconds until the next renewal of the lock is overdue. */
+  freshForMs: () => number;
+  readonly followers: Set<Address>;
+  /** The monitors among the followers, with the times of their last checks. */
+  readonly monitors: Map<Address, number>;
+  timer: Timer | null;
+}
+
+/**
+ * The attempts whose locks this node renews, for its program or for a client. Other nodes follow such an attempt, and
+ * read nothing meanwhile. This node wakes them when the attempt ends, or when a renewal is overdue.
+ */
+export class HostedRuns {
+  /** By the schedule's name. */
+  readonly #runs = new RecentMap<string, HostedRun>(MAX_RUNS);
+
+  constructor(
+    private readonly clock: Clock,
+    shutdown: AbortSignal,
+    private readonly wake: (name: string, followers: readonly Address[]) => void,
+  ) {
+    onAbort(shutdown, () => {
+      for (const { timer } of this.#runs.values()) timer?.cancel();
+    });
+  }
+
+  /** Adds an attempt, or replaces its `freshForMs`: the milliseconds until a renewal of its lock is overdue. */
+  host(name: string, token: string, freshForMs: () => number): void {
+    const known = this.#runs.get(name);
+    if (known?.token === token) {
+      known.freshForMs = freshForMs;
+      if (known.timer !== null) this.#wakeWhenOverdue(name, known);
+      return;
+    }
+    if (known !== undefined) this.#wakeFollowers(name, known);
+    const followers = new Set<Address>();
+    this.#runs.set(name, { token, freshForMs, followers, monitors: new Map(), timer: null });
+  }
+
+  /** Wakes the attempt's followers. Call it after the release of the lock, so they find the lock free. */
+  end(name: string, token: string): void {
+    const run = this.#runs.get(name);
+    if (run?.token !== token) return;
+    this.#runs.delete(name);
+    this.#wakeFollowers(name, run);
+  }
+
+  /** Adds a follower. Returns the milliseconds until its next check; 0 unless this node renews the attempt in time. */
+  follow(name: string, token: string, follower: Address): number {
+    const run = this.#runs.get(name);
+    if (run?.token !== token || run.freshForMs() <= 0) return 0;
+    run.followers.add(follower);
+    if (run.timer === null) this.#wakeWhenOverdue(name, run);
+    const { monitors } = run;
+    const now = this.clock.now();
+    for (const [monitor, checkedAt] of monitors)
+      if (now - checkedAt > MONITOR_EXPIRY_MS) monitors.delete(monitor);
+    if (monitors.size >= MONITORS && !monitors.has(follower)) return CHECK_RUN_MS.other;
+    monitors.set(follower, now);
+    return CHECK_RUN_MS.monitor;
+  }
+
+  #wakeWhenOverdue(name: string, run: HostedRun): void {
+    run.timer?.cancel();
+    // Claims of the control binary never expire.
+    const freshForMs = Math.min(Math.ceil(run.freshForMs()), CHECK_RUN_MS.other);
+    if (freshForMs <= 0) this.#wakeFollowers(name, run);
+    else run.timer = this.clock.schedule(freshForMs, () => this.#wakeWhenOverdue(name, run));
+  }
+
+  #wakeFollowers(name: string, run: HostedRun): void {
+    const followers = [...run.followers];
+    run.timer?.cancel();
+    run.timer = null;
+    run.followers.clear();
+    run.monitors.clear();
+    this.wake(name, followers);
+  }
+}

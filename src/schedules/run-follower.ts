@@ -1,0 +1,60 @@
+import type { Clock } from "../runtime/runtime.ts";
+import { CHECK_RUN_MS } from "./hosted-runs.ts";
+import type { SchedulePeers } from "./schedule-peers.ts";
+import type { StoredRun } from "./schedule-state.ts";
+
+/**
+ * Follows another process's attempt for one worker. While the attempt's host confirms that it renews the lock, the
+ * worker reads nothing. A confirmation only saves polls: the lock alone decides who runs the job.
+ */
+export class RunFollower {
+  #run: StoredRun | null = null;
+  /** Time until which the host's last confirmation counts; null without one. */
+  #confirmedUntil: number | null = null;
+  /** Time of the first poll that found the lock held since the last confirmation. */
+  #heldSince: number | null = null;
+
+  constructor(
+    private readonly name: string,
+    private readonly clock: Clock,
+    private readonly peers: Pick<SchedulePeers, "isMember" | "followRun">,
+  ) {}
+
+  /** Whether the host has confirmed the attempt at the last check. */
+  get isConfirmed(): boolean {
+    return this.#confirmedUntil !== null;
+  }
+
+  /** Milliseconds for which polls have found the attempt's lock held, without a confirmation. */
+  get unconfirmedMs(): number {
+    return this.#heldSince === null ? 0 : this.clock.now() - this.#heldSince;
+  }
+
+  /** Called after a poll with the running attempt, if the lock was held; else with null. */
+  follow(run: StoredRun | null): void {
+    if (run?.token !== this.#run?.token) this.#heldSince = null;
+    if (run !== null) this.#heldSince ??= this.clock.now();
+    this.#run = run;
+    this.#confirmedUntil = null;
+  }
+
+  /** Drops the confirmation, so the worker polls next. */
+  reset(): void {
+    this.#confirmedUntil = null;
+  }
+
+  /** Returns the milliseconds until the next check; 0: the worker must poll. Calls the host only when that is due. */
+  async check(signal: AbortSignal): Promise<number> {
+    const { clock, peers } = this;
+    const { host, token } = this.#run ?? {};
+    let forMs = 0;
+    if (host !== undefined && token !== undefined && peers.isMember(host)) {
+      forMs = (this.#confirmedUntil ?? -Infinity) - clock.now();
+      if (forMs <= 0) forMs = await peers.followRun(host, this.name, token, signal);
+    }
+    this.#confirmedUntil = forMs > 0 ? clock.now() + forMs : null;
+    if (forMs > 0) this.#heldSince = null;
+    // The member list shows a dead host even if its monitors have died, too.
+    return Math.min(Math.ceil(forMs), CHECK_RUN_MS.monitor);
+  }
+}

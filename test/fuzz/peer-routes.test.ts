@@ -3,6 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
+import { Prng } from "../simulation/world/prng.ts";
 import { LEASE_MS } from "../simulation/scenarios/world.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { hostileBytes } from "./kit/messages.ts";
@@ -62,7 +63,8 @@ test("a message with a longer list than any node sends is rejected", () => {
 test("any message to any route gets a response or an error, and the cluster continues", async () => {
   const succeeded = new Set<string>();
   const failed = new Set<string>();
-  await rounds(40, (prng) => {
+  /** `only` is the name of the round's single route. Default: all routes. */
+  const round = (prng: Prng, only?: string) => {
     const world = new PeerWorld(prng.seed);
     const { story } = world;
     const open = new Set<string>();
@@ -70,7 +72,7 @@ test("any message to any route gets a response or an error, and the cluster cont
     /** Sends one message. A rejected message must change nothing. */
     const send = () => {
       const node = prng.pick([world.leader, world.leader, world.follower]);
-      const { method, handle } = prng.pick(node.core.routes);
+      const { method, handle } = only ? world.route(node, only) : prng.pick(node.core.routes);
       const bytes = hostileBytes(prng, method.input, world.plausible());
       const what = `${method.name} of ${Buffer.from(bytes).toString("hex").slice(0, 400)}`;
       const before = world.snapshot();
@@ -103,8 +105,11 @@ test("any message to any route gets a response or an error, and the cluster cont
     story.cluster.scheduler.runUntilDone(story.now + LONGEST_MS, () => open.size === 0);
     expect([...open, ...wrong]).toEqual([]);
     world.checkUsable();
-  });
+  };
+  await rounds(40, round);
   const names = new PeerWorld(1).leader.core.routes.map(({ method }) => method.name).sort();
+  // Each new route moves the random picks, which may then miss a route's rare outcome.
+  for (const name of names) if (!succeeded.has(name) || !failed.has(name)) round(new Prng(1), name);
   expect([...succeeded].sort()).toEqual(names);
   expect([...failed].sort()).toEqual(names);
 });

@@ -41,6 +41,8 @@ export class Attachment {
   readonly outbox: Outbox;
   /** By the node's clock, like all times here. */
   readonly attachedAt: number;
+  /** Time of the process's `Detach`; null without one. */
+  detachedAt: number | null = null;
   #roles = NO_ROLES;
   #hasHadRole = false;
   #sequence = 0n;

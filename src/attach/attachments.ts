@@ -99,6 +99,7 @@ export class Attachments {
   #end(attachment: Attachment, how: AttachmentEnd, received?: bigint): void {
     this.#live.delete(attachment.id);
     if (how === "expired") this.expired++;
+    else attachment.detachedAt = this.options.runtime.clock.now();
     this.#logEnd(attachment, how);
     attachment.close(attachmentEndedError(), received);
     this.options.onEnd(attachment, how);

@@ -59,8 +59,9 @@ export function isStable({ attachedAt, renewedAt }: Lifetime): boolean {
 }
 
 /** Whether the process has given up its keys, and too late for a program that closes as it dies. */
-export function stopsInOrder({ roles, attachedAt, renewedAt }: Attachment): boolean {
-  return !roles.owns && renewedAt - attachedAt >= EARLY_DETACH_MS;
+export function stopsInOrder({ roles, attachedAt, renewedAt, detachedAt }: Attachment): boolean {
+  const gaveUpAt = roles.owns ? detachedAt : renewedAt;
+  return gaveUpAt !== null && gaveUpAt - attachedAt >= EARLY_DETACH_MS;
 }
 
 /** Whether the process offers to lead or to own keys, and is not stable yet. */

@@ -14,7 +14,7 @@ import { onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { versionOfState } from "../states/state-versions.ts";
-import { noStateHandlerError } from "../states/step-errors.ts";
+import { crashError, noStateHandlerError } from "../states/step-errors.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
@@ -35,6 +35,8 @@ const MIB = 1024 * 1024;
 const MAX_ABANDONED_BYTES = 64 * MIB;
 /** Milliseconds for which an alarm's failure waits for the renewal of a closing process, which it may have overtaken. */
 const CLOSING_MS = 100;
+/** A Python client's report of a handler's `sys.exit()`. With asyncio the process then closes, just as in a planned stop. */
+const EXIT_FAILURE = /^SystemExit(:|$)/;
 const EMPTY = new Uint8Array();
 /** The kind of the messages of each call, in metrics. */
 const KINDS = { send: "send", sendToOwner: "key", broadcast: "broadcast" } as const;
@@ -237,7 +239,10 @@ export class MessageRelay {
     }
   }
 
-  /** An attempt that a planned stop has ended counts as refused. Throws `overloaded` if the process lacks a thread. */
+  /**
+   * An attempt that a planned stop has ended counts as refused. Throws `overloaded` if the process lacks a thread, and
+   * `outcome_unknown` for a failure with which the process dies.
+   */
   async #deliverAlarm(
     message: OutgoingMessage,
     { attachment, token }: ListedGrant,
@@ -245,15 +250,23 @@ export class MessageRelay {
     const { key = "" } = message.fields;
     this.#alarmProcesses.set(key, attachment);
     const outcome = await attachment.outbox.deliver(message, token);
-    if (outcome.case === "failure" && attachment.roles.owns && !message.signal.aborted)
+    const failure = outcome.case === "failure" ? outcome.value : null;
+    const hasExited = failure !== null && EXIT_FAILURE.test(failure);
+    if (failure !== null && !hasExited && attachment.roles.owns && !message.signal.aborted)
       await sleep(this.options.runtime.clock, CLOSING_MS);
     this.#alarmProcesses.delete(key);
     if (outcome.case === "refused" && attachment.roles.owns) {
       const problem = `the process ${JSON.stringify(attachment.process)} has not called the alarm's handler`;
       throw new HedgerowError("overloaded", `${problem}: end the handlers that block it`);
     }
-    const isStopped = outcome.case === "lost" && stopsInOrder(attachment);
-    return isStopped ? { case: "refused", value: true } : outcome;
+    const isUnfinished = outcome.case === "lost" || (failure !== null && !hasExited);
+    if (isUnfinished && stopsInOrder(attachment)) return { case: "refused", value: true };
+    // The end of `asyncio.run` cancels the renewals too, so the process detaches with its roles.
+    const hasDied = attachment.detachedAt !== null && attachment.roles.owns;
+    if (failure === null || !(hasExited || hasDied)) return outcome;
+    const error = failure.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
+    this.handlerFailures.add({ kind: "key", process: attachment.process, error });
+    throw crashError(error);
   }
 
   /** The grant of a process that has an open stream; null if there is none. Throws `no_handler`. */

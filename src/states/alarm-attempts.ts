@@ -10,7 +10,7 @@ import {
 } from "./alarm-calls.ts";
 import type { AlarmSlots } from "./alarm-slots.ts";
 import type { DecidingAttempts } from "./deciding-attempts.ts";
-import { directWriteError, keyMovedError, noResultError } from "./step-errors.ts";
+import { directWriteError, keyMovedError, unendedMessageOf } from "./step-errors.ts";
 import type { StepMetrics } from "./step-metrics.ts";
 import { FIRST_PAUSE_MS, type StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
@@ -124,7 +124,7 @@ export class AlarmAttempts {
     if (dueInMs > 0 && !force) return { kind: "not_due", dueInMs: Math.ceil(dueInMs) };
     const { attempts = 0, unended = 0 } = before;
     if (attempts >= MAX_ATTEMPTS || unended >= MAX_UNENDED) {
-      const error = unended > 0 ? noResultError(owned.key).message : (before.error ?? "");
+      const error = unended > 0 ? unendedMessageOf(owned.key, before.error) : (before.error ?? "");
       if (!(await keys.commit(owned, stored, { alarm: { attempts, error } }))) return null;
       this.#warn(owned.key, { attempts, error });
       return { kind: "failed", error };

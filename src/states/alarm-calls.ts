@@ -12,7 +12,7 @@ import { anySignal, onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import { keyChangeOf, stateForStep } from "./key-change.ts";
 import type { StateVersions } from "./state-versions.ts";
-import { isRelayed, keyMovedError, noResultError } from "./step-errors.ts";
+import { isRelayed, keyMovedError, unendedMessageOf } from "./step-errors.ts";
 import type { StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
@@ -117,14 +117,18 @@ function attemptEndOf(thrown: unknown, turn: OwnTurn, operation: Operation): Att
   const { key, heldForMs } = turn.owned;
   const code = operation.ended?.code;
   if (isRelayed(thrown, "outcome_unknown"))
-    return { kind: "unended", error: noResultError(key).message };
+    return { kind: "unended", error: unendedMessageOf(key, thrown.error.message) };
   if (isUncalled(thrown) || isRelayed(thrown, "moved", "stopped"))
     return { kind: "uncounted", error: thrown.error };
   if (turn.isHandedOver() || code === "moved" || code === "stopped")
     return { kind: "uncounted", error: keyMovedError(key) };
   if (heldForMs === 0) {
     const problem = "the owner lost the key during the attempt";
-    return { kind: "lost", error: `${problem}: see the log of its node` };
+    const hasFailed = code === undefined && thrown !== turn.owned.signal.reason;
+    const failure = hasFailed
+      ? `; its handler failed with: ${handlerFailedError(thrown).message}`
+      : "";
+    return { kind: "lost", error: `${problem}: see the log of its node${failure}` };
   }
   if (code !== "timeout") return { kind: "failed", error: handlerFailedError(thrown).message };
   const problem = `the alarm's handler has not ended within ${operation.timeoutMs} ms, and its key waits until it has`;

@@ -20,6 +20,18 @@ export function noResultError(key: string): HedgerowError {
   return new HedgerowError("handler_failed", `${problem}: see the log of the service`);
 }
 
+const CRASH_PROBLEM = "the alarm's handler has exited, or has failed as its process ended";
+
+/** Thrown by a `StepRunner` for an attempt whose process reports `failure` as it dies. It counts as one without a result. */
+export function crashError(failure: string): HedgerowError {
+  return new HedgerowError("outcome_unknown", `${CRASH_PROBLEM}: ${failure}`);
+}
+
+/** The error to store for an attempt without a result. It is `known`, if that has the handler's own failure. */
+export function unendedMessageOf(key: string, known = ""): string {
+  return known.startsWith(CRASH_PROBLEM) ? known : noResultError(key).message;
+}
+
 /** The error of `owner`, a node or process that owns a key and lacks the handler of its prefix. It has those of `others`. */
 export function noStateHandlerError(
   owner: string,

@@ -3,6 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { AttachServer } from "../../../src/attach/attach-server.ts";
 import { DeliveryRunner, type MemberHandlers } from "../../../src/client/attach/delivery-runner.ts";
+import { HedgerowError } from "../../../src/errors.ts";
 import * as wire from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import {
   formatPrefixSetting,
@@ -247,4 +248,52 @@ test.each([
   });
   story.value(story.start("move cancel", { timeoutMs: 20_000 }));
   expect([story.handlers.attempts, story.game]).toEqual([[1], { moves: 1, rings: 1 }]);
+});
+
+test.each([
+  ["at once", 0],
+  ["after a while", 10_000],
+])("an alarm whose SystemExit closes three processes %s has failed, with its error", (_, ageMs) => {
+  const story = new AttachedStory();
+  let process = story.attach();
+  let closed = Promise.resolve();
+  story.handlers.onAlarm = () => {
+    closed = story.sleep(5).then(process.close);
+    throw new Error("SystemExit: 3");
+  };
+  story.send(`alarm:${ageMs}`);
+  for (const attempt of [1, 2, 3]) {
+    story.untilAttempts(attempt, 20_000);
+    story.value(closed);
+    process = story.attach();
+  }
+  story.pass(15_000);
+  expect(story.handlers.attempts).toEqual([1, 2, 3]);
+  expect(story.alarm).toEqual({ attempts: 3, error: expect.stringContaining("SystemExit: 3") });
+});
+
+test.each([
+  [
+    "counts as a crash within 3 s of attaching",
+    0,
+    { attempts: 1, unended: 1, error: expect.stringContaining("CancelledError") },
+  ],
+  ["costs nothing later", 10_000, {}],
+])("a failure before a detach that no renewal announces %s", (_, ageMs, charged) => {
+  const story = new AttachedStory();
+  const process = story.attach();
+  const { server } = story;
+  using spies = new DisposableStack();
+  story.handlers.onAlarm = () => {
+    // `asyncio.run` cancels the renewals together with the handlers.
+    spies.use(spyOn(server, "renew")).mockImplementation(() => {
+      throw new HedgerowError("unavailable", "canceled");
+    });
+    void story.sleep(5).then(process.close);
+    throw new Error("CancelledError");
+  };
+  story.send(`alarm:${ageMs}`);
+  story.untilAttempts(1, 20_000);
+  story.pass(1_000);
+  expect(story.alarm).toEqual({ at: expect.any(Number), ...charged });
 });

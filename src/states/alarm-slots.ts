@@ -50,12 +50,15 @@ export class AlarmSlots {
     });
   }
 
+  /** A prefix without a slot always gets one, so the hung alarms of other prefixes cannot stop it. */
   hasFreeSlot(prefix: string): boolean {
     const { runner } = this;
     const handlers = runner.maxConcurrentSteps ?? SERVICE_BOUNDS.running;
     const free = Math.max(1, Math.floor(ALARM_SHARE * handlers)) - this.#held;
     const limit = runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
-    return (this.#heldByPrefix.get(prefix) ?? 0) < Math.min(limit, HELD_PER_FREE * free);
+    return (
+      (this.#heldByPrefix.get(prefix) ?? 0) < Math.min(limit, Math.max(1, HELD_PER_FREE * free))
+    );
   }
 
   /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved`. */

@@ -98,6 +98,10 @@ export const SERVE_FLAGS = {
       fallback: `${DEFAULT_ALARM_TIMEOUT_MS / 1_000}s`,
       help: "how long the service at --on-key may take for a key's alarm; the attempt then counts as failed",
     },
+    alarmLimit: {
+      ...values.alarmLimits,
+      help: "maximum alarms of a prefix that the service at --on-key runs at once, plus one that another alarm's call waits for; empty: 192",
+    },
     stateVersion: {
       ...values.stateVersions,
       help: "version of the states of the service at --on-key, which gets no newer state; empty: 1",

@@ -2,6 +2,8 @@ import { parseTtl } from "../api/checks/keys.ts";
 import type { SharderOptions } from "../api/members.ts";
 import { TrustedProxies } from "../http/access/trusted-proxies.ts";
 import { erasing, orNothing, readable, readableUrl } from "../node/options/setting-kinds.ts";
+import { MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
+import { MAX_STATE_VERSION } from "../portable/state-version.ts";
 
 // Kinds of flag values: the kinds of a node's settings, and kinds that only commands use.
 
@@ -18,19 +20,28 @@ export const fence = readable(
   },
 );
 
-/** The version of each prefix's states. A prefix may contain `=`. */
-export const stateVersions = readable(
-  "PREFIX=N,...",
-  "give each state prefix once, with its version, as in games/=2",
-  (text): ReadonlyMap<string, number> | undefined => {
-    const versions = new Map<string, number>();
-    for (const item of text === "" ? [] : text.split(",")) {
-      const [, prefix, version] = /^(.+)=([1-9]\d{0,8})$/s.exec(item.trim()) ?? [];
-      if (prefix === undefined || versions.has(prefix)) return undefined;
-      versions.set(prefix, Number(version));
-    }
-    return versions;
-  },
+/** A number from 1 to `max` for each state prefix. A prefix may contain `=`. */
+function numberByPrefix(meaning: string, max: number) {
+  return readable(
+    "PREFIX=N,...",
+    `give each state prefix once, with ${meaning}, as in games/=2`,
+    (text): ReadonlyMap<string, number> | undefined => {
+      const numbers = new Map<string, number>();
+      for (const item of text === "" ? [] : text.split(",")) {
+        const [, prefix, digits] = /^(.+)=([1-9]\d*)$/s.exec(item.trim()) ?? [];
+        if (prefix === undefined || numbers.has(prefix) || Number(digits) > max) return undefined;
+        numbers.set(prefix, Number(digits));
+      }
+      return numbers;
+    },
+  );
+}
+
+export const stateVersions = numberByPrefix("its version", MAX_STATE_VERSION);
+
+export const alarmLimits = numberByPrefix(
+  `a limit from 1 to ${MAX_CONCURRENT_ALARMS}`,
+  MAX_CONCURRENT_ALARMS,
 );
 
 /** `http://host:port` of each server, without a path; at least one. */

@@ -26,6 +26,8 @@ export interface CallbacksOptions extends Pick<
   readonly onKey: URL | null;
   /** Milliseconds that the service may take for an alarm. Default 30,000. */
   readonly alarmTimeoutMs?: number;
+  /** Maximum concurrent alarms, by prefix. Default 192. */
+  readonly alarmLimits?: ReadonlyMap<string, number>;
   /** The version of the service's states, by prefix. Default 1. */
   readonly stateVersions?: ReadonlyMap<string, number>;
   /** null: requests are signed only with `keyLines`. */
@@ -78,12 +80,13 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
     logger.warn(`the service at ${away.host} cannot know who sends it messages: ${fix}`);
   }
   const keyCallback = onKey === null ? undefined : callbackOf("key", onKey);
-  const { alarmTimeoutMs = DEFAULT_ALARM_TIMEOUT_MS, stateVersions } = options;
+  const { alarmTimeoutMs = DEFAULT_ALARM_TIMEOUT_MS, alarmLimits, stateVersions } = options;
   return {
     stepRunner: keyCallback && {
       run: keyCallback.runStep,
       versionOf: (prefix) => stateVersions?.get(prefix) ?? 1,
       alarmTimeoutMs: () => alarmTimeoutMs,
+      maxConcurrentAlarms: (prefix) => alarmLimits?.get(prefix),
       maxConcurrentSteps: concurrency.key,
     },
     handlers: {

@@ -38,11 +38,8 @@ export async function openSidecar(
     const fix = "give --on-key with it, or set the timeout in the attached service";
     throw usageError(`--alarm-timeout limits no alarm: ${fix}`);
   }
-  for (const prefix of config.stateVersion.keys()) {
-    if (onKey !== null && config.statePrefix.includes(prefix)) continue;
-    const fix = `give --on-key and --state-prefix ${prefix} with it, or set the version in the attached service`;
-    throw usageError(`--state-version has no effect: ${fix}`);
-  }
+  checkPrefixes(config, "stateVersion", "version");
+  checkPrefixes(config, "alarmLimit", "limit");
   if (onSend === null && onBroadcast === null && onKey === null) {
     const fix = "give --on-send, --on-broadcast or --on-key with it";
     if (concurrency !== null) {
@@ -74,9 +71,23 @@ export async function openSidecar(
     logger,
     concurrency,
     alarmTimeoutMs: config.alarmTimeout,
+    alarmLimits: config.alarmLimit,
     stateVersions: config.stateVersion,
     graceMs: config.callbackGrace,
     fetchLimit: fetchLimit(),
     maxReplyBytes: config.maxMessage,
   });
+}
+
+/** Throws `invalid_argument` if the flag names a prefix whose steps do not go to `--on-key`. */
+function checkPrefixes(
+  config: ServeConfig,
+  flag: "stateVersion" | "alarmLimit",
+  setting: string,
+): void {
+  for (const prefix of config[flag].keys()) {
+    if (config.onKey !== null && config.statePrefix.includes(prefix)) continue;
+    const fix = `give --on-key and --state-prefix ${prefix} with it, or set the ${setting} in the attached service`;
+    throw usageError(`${flagName(flag)} has no effect: ${fix}`);
+  }
 }

@@ -71,6 +71,7 @@ const VALUES: Record<keyof typeof SERVE_FLAGS, [fallback: unknown, text: string,
     onBroadcast: [null, "https://b/", new URL("https://b/")],
     onKey: [null, "http://c/", new URL("http://c/")],
     alarmTimeout: [30_000, "5s", 5_000],
+    alarmLimit: [new Map(), "games/=192", new Map([["games/", 192]])],
     stateVersion: [
       new Map(),
       "games/=2, a=b=3",

@@ -70,6 +70,8 @@ const REFUSED_BY_SERVE = {
   "--client-token-file missing": "--client-token-file missing cannot be read: ENOENT",
   "--http-hosts http://x": "--http-hosts http://x: give host names without a port",
   "--alarm-timeout 5s": "--alarm-timeout limits no alarm: give --on-key with it",
+  "--alarm-limit games/=2": "--alarm-limit has no effect: give --on-key and --state-prefix games/",
+  "--alarm-limit games/=193": "--alarm-limit games/=193: give each state prefix once",
   "--state-version games/=2":
     "--state-version has no effect: give --on-key and --state-prefix games/",
   "--callback-grace 5s": "--callback-grace keeps no request open: give --on-send, ",

@@ -116,3 +116,21 @@ test("an alarm that fell due while the service was down comes before a later mes
   );
   expect((await Promise.all(bids)).map(textOf)).toEqual(keys.map(() => "closed"));
 });
+
+test("with --alarm-limit the service gets one alarm of the prefix at a time", async () => {
+  const alarms = { running: 0, maxRunning: 0, ended: 0 };
+  const url = service(async () => {
+    alarms.maxRunning = Math.max(alarms.maxRunning, ++alarms.running);
+    await Bun.sleep(100);
+    alarms.running--;
+    alarms.ended++;
+    return Response.json({});
+  });
+  const flags = ["--alarm-limit", "auctions/=1"];
+  await using node = await startNode(await temporaryFolder(), url.href, ...flags);
+  const keys = Array.from({ length: 5 }, (_, id) => `auctions/${id}`);
+  await Promise.all(keys.map((key) => node.cluster.put(key, "{}")));
+  await Promise.all(keys.map(node.makeDue));
+  await until("the alarms", () => alarms.ended === keys.length);
+  expect(alarms.maxRunning).toBe(1);
+});

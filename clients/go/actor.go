@@ -52,6 +52,7 @@ type ActorHandlers[T any] struct {
 	// Time after which the context of OnAlarm ends, and the attempt has failed. Default: 30 seconds.
 	AlarmTimeout time.Duration
 	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
+	// If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
 	MaxConcurrentAlarms int
 }
 

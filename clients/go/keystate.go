@@ -58,6 +58,7 @@ type KeyState[T any] struct {
 	// Time after which the context of OnAlarm ends, and the attempt has failed. Default: 30 seconds.
 	AlarmTimeout time.Duration
 	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
+	// If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
 	MaxConcurrentAlarms int
 	// Version of T, from 1 to 999,999,999. Default: 1. Raise it when you rename or convert a field. A state of a later version
 	// never reaches the handlers: its step fails. Above 1, all nodes need release 0.7.0 or later.

@@ -46,6 +46,7 @@ class KeyState(Generic[State, Event]):
         on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
         max_concurrent_alarms: Maximum calls of `on_alarm` that run at once in this process, up to the default of 192.
+            If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
         version: Version of the state's type. Raise it when you rename or remove a field. A handler never gets a state
             of a higher version: the sender gets `no_handler`. Above 1, all nodes need release 0.7.0 or later.
         migrate: Gets the JSON object of an older state and that state's version, and returns the object of `version`.

@@ -87,6 +87,11 @@ export interface ReportedEvent {
 
 /** Maximum events on the dashboard. */
 const MAX_LATEST = 5;
+/**
+ * A log line that warns of differing handlers, known by its fix. Most other warnings follow from the faults that the user
+ * causes on purpose.
+ */
+const SECOND_SERVICE_WARNING = /^\S+ WARN +(.* with --lock-name.*)$/;
 
 /** Reports each event of the local cluster in a line with its time. */
 export class EventReporter {
@@ -103,7 +108,14 @@ export class EventReporter {
     private readonly nodes: readonly LocalNode[],
     private readonly view: DevView,
     private readonly stop: AbortSignal,
-  ) {}
+  ) {
+    for (const node of nodes) {
+      node.onLogLine = (line) => {
+        const [, warning] = SECOND_SERVICE_WARNING.exec(line) ?? [];
+        if (warning !== undefined) this.report(`node ${node.planned.number} warns: ${warning}`);
+      };
+    }
+  }
 
   get leader(): number | null {
     return this.#leadership.leader;

@@ -50,6 +50,8 @@ export class LocalNode {
   exit: { readonly code: number | null; readonly signal: string | number | null } | null = null;
   /** Last line that the process wrote to stderr. */
   lastLine = "";
+  /** Called with each line that the process writes to stderr. */
+  onLogLine: (line: string) => void = () => {};
   /** Whether the process has ever responded. */
   hasAnswered = false;
   isPaused = false;
@@ -165,7 +167,9 @@ export class LocalNode {
     this.isCutOff = false;
     this.failingSince = null;
     const read = lineReader((line) => {
-      if (line !== "") this.lastLine = line;
+      if (line === "") return;
+      this.lastLine = line;
+      this.onLogLine(line);
     }, MAX_LINE);
     for await (const chunk of process.stderr) read(chunk);
     read(Buffer.from("\n")); // the last line may have no end

@@ -1,6 +1,12 @@
 import { expect, test } from "bun:test";
-import { LeaderTracker, NodeEvents } from "../../../src/cli/dev/events.ts";
+import { EventReporter, LeaderTracker, NodeEvents } from "../../../src/cli/dev/events.ts";
+import { LocalNode, type NodeProcess } from "../../../src/cli/dev/local-node.ts";
 import type { NodeRow, NodeState } from "../../../src/cli/dev/node-row.ts";
+import { devView } from "../../../src/cli/dev/view.ts";
+import { SECOND_SERVICE_FIX } from "../../../src/messaging/second-service.ts";
+import { createLogger } from "../../../src/observe/format.ts";
+import { systemRuntime } from "../../../src/runtime/system.ts";
+import { until } from "../../kit/wait.ts";
 
 function row(node: number, state: NodeState, given: Partial<NodeRow> = {}): NodeRow {
   const unknown = { http: "", peer: "", role: "", token: "", members: null, note: "" } as const;
@@ -48,4 +54,33 @@ test("a leader that was paused for a moment still leads: no take-over", () => {
   leadership.observe([row(1, "paused")], 10, noTrouble);
   expect(leadership.observe([leads(1, 1)], 20, noTrouble)).toBeNull();
   expect(leadership.leader).toBe(1);
+});
+
+test.each([
+  ["a terminal", true],
+  ["a pipe", false],
+])("a node's warning of a second service reaches %s, and others do not", async (_, isTerminal) => {
+  const { clock } = systemRuntime();
+  let log = "";
+  const write = (line: string) => void (log += line);
+  const logger = createLogger({ clock, level: "warn", format: "pretty", write });
+  logger.warn("a member is suspect");
+  logger.warn("processes have different handlers", { fix: SECOND_SERVICE_FIX });
+  const child = { stderr: new Blob([log]).stream() } as unknown as NodeProcess;
+  const planned = { number: 2, httpPort: 1, peerPort: 2, grpcPort: null };
+  const node = new LocalNode(
+    planned,
+    clock,
+    () => child,
+    async () => true,
+  );
+  let shown = "";
+  const show = (text: string) => void (shown += text);
+  const output = { isTerminal, write: show, draw: show };
+  const view = devView(output as Parameters<typeof devView>[0], false, {});
+  const reporter = new EventReporter(clock, [node], view, new AbortController().signal);
+  await until("the log's end", () => node.exit !== null);
+  const event = `node 2 warns: processes have different handlers  fix="${SECOND_SERVICE_FIX}"`;
+  expect(reporter.latest.map(({ text }) => text)).toEqual([event]);
+  expect(shown).toContain(event);
 });

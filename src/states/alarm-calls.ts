@@ -1,5 +1,4 @@
 import type { StepRunner } from "../api/step-runner.ts";
-import { EventLoopBudget } from "../concurrency/event-loop-budget.ts";
 import type { HedgerowError } from "../errors.ts";
 import { handlerFailedError } from "../messaging/handler-runner.ts";
 import type { RelayError } from "../messaging/relay-error.ts";
@@ -55,12 +54,9 @@ export interface AlarmCall {
 /** Calls the handlers of alarms, and decides whether an attempt's end is its handler's doing. */
 export class AlarmCalls {
   readonly #abandoned: AbandonedHandlers;
-  /** In the library the handlers share the node's event loop. Many that block it briefly would cost the node its lease. */
-  readonly #budget: EventLoopBudget;
 
   constructor(private readonly options: AlarmCallsOptions) {
     this.#abandoned = new AbandonedHandlers(options);
-    this.#budget = new EventLoopBudget(options.runtime.clock);
   }
 
   /** Returns at the timeout and at a planned move, even if the handler goes on. Never rejects. */
@@ -70,7 +66,6 @@ export class AlarmCalls {
     const { owned } = turn;
     const { key } = owned;
     const wallMs = () => runtime.clock.wallMicros() / 1e3;
-    while (!this.#budget.hasTime()) await this.#budget.waitIfSpent();
     if (owned.heldForMs === 0) {
       slot[Symbol.dispose]();
       return { end: { kind: "uncounted", error: keyMovedError(key) } };

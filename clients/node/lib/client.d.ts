@@ -1470,7 +1470,10 @@ interface KeyState<State extends object, Node = ClusterMember> {
     readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
-    /** Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192. */
+    /**
+     * Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192.
+     * If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
+     */
     readonly maxConcurrentAlarms?: number | undefined;
     /**
      * Version of the state's type, up to 999,999,999. Raise it when you rename, remove or change a field. Code of an older

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import type { StepRunner } from "../../../src/api/step-runner.ts";
+import { PacedHandlers } from "../../../src/node/paced-handlers.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { AlarmCalls, type StoredAttempt } from "../../../src/states/alarm-calls.ts";
@@ -9,21 +10,23 @@ test("when one commit stores many attempts, the event loop turns between handler
   const runtime = systemRuntime();
   const { signal } = new AbortController();
   const turns = { calls: 0, maxCalls: 0 };
+  const paced = new PacedHandlers(runtime.clock);
+  const block = async () => {
+    turns.maxCalls = Math.max(turns.maxCalls, ++turns.calls);
+    runtime.clock.schedule(0, () => {
+      turns.calls = 0;
+    });
+    Bun.sleepSync(15);
+    return { reply: new Uint8Array() };
+  };
   const runner: StepRunner = {
     alarmTimeoutMs: () => 60_000,
-    async run() {
-      turns.maxCalls = Math.max(turns.maxCalls, ++turns.calls);
-      runtime.clock.schedule(0, () => {
-        turns.calls = 0;
-      });
-      Bun.sleepSync(15);
-      return { reply: new Uint8Array() };
-    },
+    run: async (request, context) => await paced.runStep(request, context, block),
   };
   const versions = new StateVersions({ runner, members: () => [] });
   const options = { runtime, runner, versions, logger: silentLogger, shutdown: signal, self: "" };
   const calls = new AlarmCalls(options);
-  const owned = { key: "games/7", signal, heldForMs: 60_000 };
+  const owned = { key: "games/7", signal, heldForMs: 60_000, timeoutMs: 60_000 };
   const attempt = {
     turn: { owned, run: (_: unknown, handler: (context: unknown) => unknown) => handler(owned) },
     ...{ prefix: "games/", number: 1, timeoutMs: 60_000, before: { at: 0 } },

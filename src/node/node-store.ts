@@ -23,6 +23,7 @@ const RELEASE_TIMEOUT_MS = 2_000;
 export interface NodeStoreOptions extends OpenOptions {
   /** The store as `--store` names it. */
   readonly store: string;
+  readonly lockName: string;
   readonly logger: Logger;
   readonly counts: NodeCounts;
   /** Gets the locks that the node holds, by name. */
@@ -41,7 +42,12 @@ export async function openNodeStore(options: NodeStoreOptions): Promise<Store | 
       return counts.store.track(kind, outages.watched(kind, reach));
     },
   };
-  const store = countedStore(await openStore(name, { ...options, migrates: true }), tracker);
+  const opened = await openStore(name, {
+    ...options,
+    migrates: true,
+    clusterName: options.lockName,
+  });
+  const store = countedStore(opened, tracker);
   const lock = rememberLocks(name, store.lock, heldLocks);
   const call = { timeoutMs: RELEASE_TIMEOUT_MS, signal };
   const left = leftLocks().filter((each) => each.store === name);

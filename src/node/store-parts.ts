@@ -95,6 +95,10 @@ export function createStoreParts(options: StorePartsOptions): StoreParts {
       node.attachServer?.relay.reportGap();
     },
   });
+  store.shareConnections?.(() => ({
+    members: gossip.members().length,
+    isLeader: election.isLeader,
+  }));
   const { lease: leadership, handover } = election;
   const shared = { ...access, leadership };
   const rotation = new LeaderRotation({

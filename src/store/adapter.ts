@@ -19,6 +19,8 @@ export interface OpenOptions extends TableNames {
   readonly storePassword?: (() => string | Promise<string>) | undefined;
   /** Whether the store migrates the tables of an older release in the background, as a node does. Default: false. */
   readonly migrates?: boolean | undefined;
+  /** Lock name of the node's cluster. A node that gives it must call `Store.shareConnections`. Default: no node asks. */
+  readonly clusterName?: string | undefined;
   /** Ends the opening with `canceled`. */
   readonly signal?: AbortSignal | undefined;
 }

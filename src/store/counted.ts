@@ -71,6 +71,7 @@ export function countedStore(store: Store, counts: StoreTracker): Store {
     },
     shards: (lockName) => countedCalls(store.shards(lockName), CALLS.shards, counts),
     servers,
+    shareConnections: store.shareConnections,
     identity: (...given) => counts.track("identity", () => store.identity(...given)),
     ping: (...given) => counts.track("ping", () => store.ping(...given)),
     close: () => store.close(),

@@ -43,10 +43,19 @@ export interface Store {
   identity(options?: CallOptions): Promise<string>;
   /** Only if a copy of the database may have the same identity. */
   readonly servers?: ServerHistory | undefined;
+  /** Only if the nodes share a limit of connections. Until this call, the node uses as few as possible. */
+  readonly shareConnections?: ((position: () => ClusterPosition) => void) | undefined;
   /** Resolves if the store responds. Rejects with the problem and its fix. */
   ping(options?: CallOptions): Promise<void>;
   /** Idempotent. */
   close(): Promise<void>;
+}
+
+/** The facts that decide on a node's share of the connections. */
+export interface ClusterPosition {
+  /** Number of members, including the node. */
+  readonly members: number;
+  readonly isLeader: boolean;
 }
 
 /** The database servers that a node has used. Nodes compare them to notice a copy or a former primary. */

@@ -2,6 +2,8 @@ import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts
 import type { CheckOptions, StoreReport } from "../adapter.ts";
 import { checkBackupRights } from "./backup-rights.ts";
 import { shownAddress } from "./connection/address.ts";
+import { ConnectionCensus } from "./connection/connection-census.ts";
+import { findShortage } from "./connection/connection-shares.ts";
 import { NEEDS_ORDER } from "./schema/background-migration.ts";
 import { type DatabaseCatalog, readCatalog } from "./schema/catalog.ts";
 import { findOldSnapshots } from "./old-snapshots.ts";
@@ -32,7 +34,7 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
     const notes = [...(await describeServer(lane)), ...refusedFunctions(connector.servers.current)];
     const tables = qualifyTables(options, catalog.schema);
     findings.push(...(await findLongLocks(lane, catalog, tables, CALL)));
-    notes.push(...(await findOldSnapshots(lane, CALL)));
+    notes.push(...(await findOldSnapshots(lane, CALL)), ...(await checkConnections(lane)));
     if (catalog.missing.length === 0) notes.push(...(await checkBackupRights(lane, tables, CALL)));
     if (catalog.missing.length === 0 && options.logTable !== "") {
       notes.push(orderFinding(await readOrderState(lane, tables, CALL)));
@@ -83,6 +85,11 @@ function orderFinding({ isComplete, index, mayMigrate }: OrderState): Finding {
   }[index];
   const fix = mayMigrate ? "start a node, or run hedgerow schema apply" : APPLY_AS_OWNER;
   return passed("migration", `warning: the log table ${progress}, so ${NEEDS_ORDER} fail: ${fix}`);
+}
+
+async function checkConnections(lane: ConnectionLane): Promise<Finding[]> {
+  const shortage = findShortage(await new ConnectionCensus(lane, "").take(CALL), 0);
+  return shortage === null ? [] : [failed("connections", shortage.problem, shortage.fix)];
 }
 
 function refusedFunctions(server: PrimaryServer): Finding[] {

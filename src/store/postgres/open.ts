@@ -9,6 +9,8 @@ import { ConnectionPool } from "./connection/connection-pool.ts";
 import { Connector } from "./connection/connector.ts";
 import { GuardedWriter } from "./connection/guarded-writer.ts";
 import type { LaneName } from "./connection/lane-limits.ts";
+import { openPool } from "./connection/open-pool.ts";
+import { fixedBudget } from "./connection/pool-size.ts";
 import { postgresLocks } from "./lock.ts";
 import { postgresLog } from "./keys/log.ts";
 import { Migration } from "./schema/migration.ts";
@@ -36,7 +38,7 @@ export interface PostgresOptions extends OpenOptions {
 export async function openPostgres(options: PostgresOptions): Promise<Store> {
   const { logTable } = options;
   const connector = connectorOf(options);
-  const pool = new ConnectionPool(connector, connector.address.poolSize);
+  const { pool, shareConnections } = openPool(connector);
   const lane = (name: LaneName) => new ConnectionLane(pool, name);
   const own = lane("own");
   const users = lane("users");
@@ -69,6 +71,7 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
     semaphores: logTable === "" ? null : postgresSemaphores(log, tables),
     shards: (lockName) => postgresShards(ownWriter, tables, lockName),
     servers: serverHistory(connector, own),
+    shareConnections,
 
     /**
      * The server's own id distinguishes a restored dump from the original. A copy of the server's files has the same
@@ -133,18 +136,23 @@ export async function applySchema(
 }
 
 export function connectorOf(options: PostgresOptions): Connector {
-  const { url, runtime, storePassword, logger = silentLogger } = options;
+  const { url, runtime, storePassword, lockTable, clusterName, logger = silentLogger } = options;
   const address = parseAddress(url);
   const reader = new ServerReader(options, address.schema);
+  const cluster =
+    clusterName === undefined || address.poolSize !== null
+      ? null
+      : Bun.hash.crc32(JSON.stringify([address.schema, lockTable, clusterName])).toString(36);
   return new Connector(
     { ...address, password: storePassword ?? address.password },
     reader,
     runtime,
     logger,
+    cluster,
   );
 }
 
 /** A pool of two connections with one lane, for a command that opens no store, or for a migration. */
 export function standaloneLane(connector: Connector): ConnectionLane {
-  return new ConnectionLane(new ConnectionPool(connector, 2), "own");
+  return new ConnectionLane(new ConnectionPool(connector, fixedBudget(2)), "own");
 }

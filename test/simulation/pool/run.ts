@@ -3,6 +3,7 @@ import { silentLogger } from "../../../src/observe/logger.ts";
 import { parseAddress } from "../../../src/store/postgres/connection/address.ts";
 import { ConnectionPool } from "../../../src/store/postgres/connection/connection-pool.ts";
 import { Connector } from "../../../src/store/postgres/connection/connector.ts";
+import { fixedBudget, type PoolBudget } from "../../../src/store/postgres/connection/pool-size.ts";
 import { ServerReader } from "../../../src/store/postgres/connection/server-reader.ts";
 import { Machine } from "../world/machine.ts";
 import { Prng } from "../world/prng.ts";
@@ -25,6 +26,8 @@ export interface PoolScenario {
   readonly faultMs: number;
   /** Whether the silent connections are reset when the faults end. Otherwise they stay silent. */
   readonly endsWithReset: boolean;
+  /** Whether the pool's allowance keeps changing between 2 and `size`. Default: false. */
+  readonly changesSize?: boolean;
 }
 
 /** A scenario in which each request may fail in any way. */
@@ -37,23 +40,42 @@ export function randomScenario(seed: number): PoolScenario {
     failureAt: () => (prng.chance(probability) ? prng.pick(FAILURES) : null),
     faultMs: prng.between(0, 15_000),
     endsWithReset: prng.chance(0.5),
+    changesSize: prng.chance(0.5),
   };
+}
+
+/** Creates the pool of a node on its own machine. */
+export function simulatePool(server: SimulatedServer, random: Prng, budget: PoolBudget) {
+  const machine = new Machine(server.scheduler);
+  const connector = new Connector(
+    parseAddress("postgres://hedgerow@127.0.0.1/hedgerow?sslmode=disable&connect_timeout=5"),
+    new ServerReader({ lockTable: "locktable", logTable: "logtable" }, null),
+    { clock: machine, random },
+    silentLogger,
+    null,
+    (_, options) => server.createClient(options, machine),
+  );
+  return { machine, pool: new ConnectionPool(connector, budget) };
+}
+
+/** Takes another size every 200 ms. */
+function changingBudget(scheduler: Scheduler, prng: Prng, maxSize: number): PoolBudget {
+  const sizes = Array.from({ length: 50 }, () => prng.pick([2, 2, Math.min(3, maxSize), maxSize]));
+  const allowance = () => {
+    const size = sizes[Math.floor(scheduler.now / 200) % sizes.length] as number;
+    return { size, growTo: size, spreadMs: size === 2 ? 2_000 : 0 };
+  };
+  return { ...fixedBudget(maxSize), allowance };
 }
 
 /** Silences the connections of a pool under load, and lets new ones fail for a while. Returns the violations. */
 export function runPool(seed: number, scenario: PoolScenario): string[] {
-  const { size, kind, failureAt, faultMs, endsWithReset } = scenario;
+  const { size, kind, failureAt, faultMs, endsWithReset, changesSize } = scenario;
   const scheduler = new Scheduler();
   const prng = new Prng(seed);
   const server = new SimulatedServer(scheduler, prng.fork(), kind);
-  const connector = new Connector(
-    parseAddress("postgres://hedgerow@127.0.0.1/hedgerow?sslmode=disable&connect_timeout=5"),
-    new ServerReader({ lockTable: "locktable", logTable: "logtable" }, null),
-    { clock: new Machine(scheduler), random: prng.fork() },
-    silentLogger,
-    (_, options) => server.createClient(options),
-  );
-  const load = new PoolLoad(new ConnectionPool(connector, size), prng.fork());
+  const budget = changesSize ? changingBudget(scheduler, prng.fork(), size) : fixedBudget(size);
+  const load = new PoolLoad(simulatePool(server, prng.fork(), budget).pool, prng.fork());
   const violations = new Set<string>();
   scheduler.afterEach = () => {
     if (server.clients.size > size + 1) violations.add(`the pool has over ${size + 1} connections`);

@@ -1,6 +1,7 @@
 // A PostgreSQL server and the network before it, in place of Bun's client. It knows the statements of a pool by their texts.
 import { SQL } from "bun";
 import type { SqlClient, Value } from "../../../src/store/postgres/connection/connection.ts";
+import type { Machine } from "../world/machine.ts";
 import type { Prng } from "../world/prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 
@@ -54,6 +55,10 @@ interface Backend {
 export class SimulatedServer {
   /** Decides whether a request fails. */
   failureAt: (step: Step) => Failure | null = () => null;
+  /** Time until which ordinary statements wait for a table's lock. */
+  lockedUntil = 0;
+  /** Number of requests so far. */
+  readonly counts = Object.fromEntries(STEPS.map((step) => [step, 0])) as Record<Step, number>;
   readonly backends = new Set<Backend>();
   /** The clients that are open or connecting. */
   readonly clients = new Set<SimulatedClient>();
@@ -68,8 +73,8 @@ export class SimulatedServer {
     readonly kind: ServerKind,
   ) {}
 
-  createClient(options: SQL.PostgresOrMySQLOptions): SqlClient {
-    const client = new SimulatedClient(this, options.prepare === false, () =>
+  createClient(options: SQL.PostgresOrMySQLOptions, machine: Machine): SqlClient {
+    const client = new SimulatedClient(this, machine, options.prepare === false, () =>
       options.onclose?.(null),
     );
     this.clients.add(client);
@@ -77,8 +82,9 @@ export class SimulatedServer {
   }
 
   /** Runs the next event of a request. */
-  afterDelay(run: () => void): void {
-    this.scheduler.after(this.prng.between(...DELAY_MS), run);
+  afterDelay(run: () => void, mayWaitForLock = false): void {
+    const waitMs = mayWaitForLock ? Math.max(0, this.lockedUntil - this.scheduler.now) : 0;
+    this.scheduler.after(waitMs + this.prng.between(...DELAY_MS), run);
   }
 
   startBackend(onEnd: () => void): Backend {
@@ -158,6 +164,7 @@ class SimulatedClient implements SqlClient {
 
   constructor(
     private readonly server: SimulatedServer,
+    private readonly machine: Machine,
     /** Whether the pool takes the server for a pooler. */
     readonly isPooled: boolean,
     private readonly onClose: () => void,
@@ -192,6 +199,7 @@ class SimulatedClient implements SqlClient {
     if (this.#pending !== null) server.violations.push("a connection has two pending statements");
     this.#pending = Promise.withResolvers();
     const step = STEPS.find((each) => STEP_TEXTS[each].test(text)) as Step;
+    server.counts[step]++;
     const failure = this.isSilent ? null : server.failureAt(step);
     if (failure === "lost request") this.isSilent = true;
     this.#transmit(() => {
@@ -206,8 +214,8 @@ class SimulatedClient implements SqlClient {
         backend.state = failure === "unread response" && step === "statement" ? "sending" : "idle";
         if (failure === "reset") this.reset();
         if (failure !== null) this.isSilent = true;
-        this.#transmit(() => this.#receive(response));
-      });
+        this.#transmit(() => this.machine.arrive(() => this.#receive(response)));
+      }, step === "statement");
     });
     return this.#pending.promise;
   }

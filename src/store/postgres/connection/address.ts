@@ -34,8 +34,8 @@ export interface PostgresAddress {
   readonly password: () => string | Promise<string>;
   /** Timeout of a connection attempt, in milliseconds. */
   readonly connectTimeoutMs: number;
-  /** Maximum number of connections of a node. */
-  readonly poolSize: number;
+  /** Maximum number of connections of a node; null: its share of the server's. */
+  readonly poolSize: number | null;
   /** sslmode, sslrootcert, sslcert, sslkey, sslpassword and channel_binding. */
   readonly tls: Readonly<Record<string, string>>;
   /** Startup parameters for the server. */
@@ -49,8 +49,8 @@ const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
 export const DEFAULT_APPLICATION_NAME = "hedgerow";
 /** Directory in which psql of Linux distributions looks for the server's socket. */
 const DEFAULT_SOCKET_DIRECTORY = "/var/run/postgresql";
-/** Limits of `pool_size`. One connection is left to renewals; the maximum is the default. */
-const POOL_SIZE = { min: 2, max: 10 };
+/** Limits of `pool_size`. One connection is left to renewals. */
+export const POOL_SIZE = { min: 2, max: 10 };
 const MAX_SCHEMA_BYTES = 63;
 const TLS_FILES = ["sslrootcert", "sslcert", "sslkey"] as const;
 
@@ -106,7 +106,7 @@ export function parseAddress(url: string): PostgresAddress {
     schema: parameters.schema || null,
     password: () => (passwordFile ? readFile("password_file", passwordFile).trimEnd() : password),
     connectTimeoutMs: timeoutSeconds > 0 ? timeoutSeconds * 1e3 : DEFAULT_CONNECT_TIMEOUT_MS,
-    poolSize: Number(parameters.pool_size ?? POOL_SIZE.max),
+    poolSize: parameters.pool_size === undefined ? null : Number(parameters.pool_size),
     tls,
     startup: {
       application_name: application ?? DEFAULT_APPLICATION_NAME,

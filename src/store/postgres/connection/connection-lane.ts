@@ -53,7 +53,7 @@ export class ConnectionLane {
   readonly runtime: Runtime;
   /** Name of the database in errors, without user and password. */
   readonly name: string;
-  /** Maximum number of pending statements. */
+  /** Maximum number of pending statements, at the pool's greatest size. */
   readonly size: number;
   readonly #deadlines: Deadlines;
 
@@ -64,7 +64,7 @@ export class ConnectionLane {
     this.runtime = pool.connector.runtime;
     this.#deadlines = new Deadlines(this.runtime.clock);
     this.name = pool.connector.name;
-    this.size = pool.limits.of(laneName);
+    this.size = pool.maxLimits.of(laneName);
   }
 
   /** Runs a statement that writes nothing. Sends it again if its connection breaks. */

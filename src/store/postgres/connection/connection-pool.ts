@@ -13,6 +13,8 @@ import {
   postgresError,
 } from "../errors.ts";
 import { isLog, LaneLimits, type LaneName, type LaneRequest, LANES } from "./lane-limits.ts";
+import { type PoolBudget, PoolSize } from "./pool-size.ts";
+import { StallMeter } from "./stall-meter.ts";
 
 /** Number of idle connections that stay open. */
 const KEPT_IDLE = 2;
@@ -51,6 +53,8 @@ export interface Checkout {
   readonly request: ConnectionRequest | null;
   readonly startedAt: number;
   readonly deadline: number;
+  /** Time from which the statement is overdue. Like the next two times, it is postponed by stalls of the event loop. */
+  overdueAt: number;
   /** Time at which the statement is looked up in `pg_stat_activity`. */
   inspectAt: number;
   /** Time at which the connection counts as silent. */
@@ -74,13 +78,17 @@ const INSPECTION: ConnectionRequest = { lane: "inspection", isWrite: false, tran
  * how silent connections are found.
  */
 export class ConnectionPool {
-  readonly limits: LaneLimits;
+  /** The lanes' limits at the greatest size. */
+  readonly maxLimits: LaneLimits;
+  readonly #size: PoolSize;
+  readonly #stalls: StallMeter;
+  #lastOfLog: LaneName = "reads";
   /** Idle connections, the most recently used last. */
   #idle: Connection[] = [];
   readonly #checkouts = new Set<Checkout>();
   readonly #waiters = new Map<LaneName, Set<Waiter>>(LANES.map((lane) => [lane, new Set()]));
-  /** Connection attempts in progress. */
-  readonly #attempts = new Set<{ readonly startedAt: number }>();
+  /** Connection attempts in progress, each with the time from which no waiter relies on it. */
+  readonly #attempts = new Set<{ slowAt: number }>();
   #refusedAt = Number.NEGATIVE_INFINITY;
   #connectFailure: unknown = null;
   #isInspecting = false;
@@ -91,11 +99,12 @@ export class ConnectionPool {
 
   constructor(
     readonly connector: Connector,
-    /** Maximum number of the server's backends. */
-    private readonly size: number,
+    private readonly budget: PoolBudget,
   ) {
-    this.limits = new LaneLimits(size);
+    this.maxLimits = new LaneLimits(budget.maxSize);
+    this.#size = new PoolSize(budget, connector.runtime);
     this.#clock = connector.runtime.clock;
+    this.#stalls = new StallMeter(this.#clock);
     this.#warner = new RateLimitedWarner(this.#clock, connector.logger);
   }
 
@@ -115,7 +124,7 @@ export class ConnectionPool {
     const waiter = { ...Promise.withResolvers<Checkout>(), request, deadline: operation.deadline };
     const queue = this.#waiters.get(request.lane) as Set<Waiter>;
     queue.add(waiter);
-    this.#dispatch();
+    this.dispatch();
     try {
       return await operation.race(waiter.promise);
     } catch (error) {
@@ -164,12 +173,13 @@ export class ConnectionPool {
    * never recover if another statement lost the connection beyond the size.
    */
   isFull(): boolean {
-    return this.#checkouts.size >= this.size;
+    return this.#checkouts.size >= this.#size.current;
   }
 
   /** Assigns idle connections to waiters, and checks or opens connections for the others. */
-  #dispatch(): void {
+  dispatch(): void {
     if (this.closed.aborted) return;
+    this.#resize();
     this.#dropIdle(
       (connection) =>
         connection.predatesTables || this.connector.servers.isOutdated(connection.server),
@@ -181,10 +191,16 @@ export class ConnectionPool {
       if (request !== null) running.push(request);
       else if (isAwaited) checks++;
     }
-    for (const queue of this.#waiters.values()) {
+    const { limits } = this.#size;
+    let isShort = false;
+    for (const lane of limits.orderAfter(this.#lastOfLog)) {
+      const queue = this.#waiters.get(lane) as Set<Waiter>;
       for (const waiter of queue) {
         const { request } = waiter;
-        if (!this.limits.allows(request, running)) break;
+        if (!limits.allows(request, running)) {
+          isShort = true;
+          break;
+        }
         const idle = this.#mayTake(request, running) ? this.#idle.at(-1) : undefined;
         running.push(request);
         if (idle !== undefined && !this.#needsCheck(idle, request)) {
@@ -194,18 +210,45 @@ export class ConnectionPool {
         else if (idle !== undefined) this.#check(idle, true);
         else if (connects > 0) connects--;
         else if (this.#mayConnect(request)) void this.#connect();
+        else isShort = true;
       }
     }
+    if ((isShort || this.#count > KEPT_IDLE) && this.#connectFailure === null)
+      this.budget.onDemand();
     const isQuiet =
       running.length === 0 && this.#checkouts.size === 0 && this.#idle.length <= KEPT_IDLE;
     if (!isQuiet || this.#findSweeper() !== undefined)
-      this.#timer ??= this.#clock.schedule(TICK_MS, () => this.#tick());
+      this.#timer ??= this.#stalls.schedule(TICK_MS, () => this.#tick());
+  }
+
+  /** Follows the budget, and closes the idle connections beyond a size that has shrunk. */
+  #resize(): void {
+    this.#discountStall();
+    const before = this.#size.current;
+    let log = 0;
+    for (const { request } of this.#checkouts) if (request !== null && isLog(request)) log++;
+    const use = { count: this.#count, busy: this.#checkouts.size + this.#attempts.size, log };
+    this.#size.update(use, this.#stalls.hasRecentStall);
+    const surplus = Math.min(before, use.count) - this.#size.current;
+    if (surplus > 0) this.#dropIdle((_, index) => index < surplus);
+  }
+
+  /** Responses may have waited for this node, so time that its event loop has lost makes nothing overdue. */
+  #discountStall(): void {
+    const lostMs = this.#stalls.takeLostMs();
+    if (lostMs === 0) return;
+    for (const attempt of this.#attempts) attempt.slowAt += lostMs;
+    for (const checkout of this.#checkouts) {
+      checkout.overdueAt += lostMs;
+      checkout.inspectAt += lostMs;
+      checkout.closeAt += lostMs;
+    }
   }
 
   #countRecentAttempts(): number {
     if (this.#attempts.size === 0) return 0;
-    const since = this.#clock.now() - SLOW_CONNECT_MS;
-    return [...this.#attempts].filter(({ startedAt }) => startedAt > since).length;
+    const now = this.#clock.now();
+    return [...this.#attempts].filter(({ slowAt }) => now < slowAt).length;
   }
 
   /** Whether a request may take an idle connection. */
@@ -227,8 +270,10 @@ export class ConnectionPool {
   #mayConnect(request: ConnectionRequest): boolean {
     const isStuck = this.#idle.length === 0 && !this.#hasProgress();
     if (!isStuck && this.#clock.now() - this.#refusedAt < REFUSED_MS) return false;
+    if (this.#count < this.#size.current) return true;
     // Only another connection can find out whether all the others are silent.
-    return this.#count < this.size + (isStuck && request === INSPECTION ? 1 : 0);
+    if (!isStuck || request !== INSPECTION || this.#count > this.#size.current) return false;
+    return this.#checkouts.values().some(isSilent) || this.#size.mayExceed();
   }
 
   /** Whether any pending statement is not overdue yet. */
@@ -236,14 +281,11 @@ export class ConnectionPool {
     const now = this.#clock.now();
     return this.#checkouts
       .values()
-      .some(
-        ({ connection, startedAt }) =>
-          connection.isOpen && now - startedAt < connection.inspectAfterMs,
-      );
+      .some(({ connection, overdueAt }) => connection.isOpen && now < overdueAt);
   }
 
   async #connect(): Promise<void> {
-    const attempt = { startedAt: this.#clock.now() };
+    const attempt = { slowAt: this.#clock.now() + SLOW_CONNECT_MS };
     this.#attempts.add(attempt);
     try {
       const connection = await this.connector.connect(this.closed);
@@ -254,7 +296,7 @@ export class ConnectionPool {
       this.#onConnectFailed(error);
     }
     this.#attempts.delete(attempt);
-    this.#dispatch();
+    this.dispatch();
   }
 
   /** While other connections work, the waiters keep waiting for them. Otherwise the waiters get the error. */
@@ -286,12 +328,14 @@ export class ConnectionPool {
       request,
       startedAt,
       deadline,
+      overdueAt: inspectAt,
       inspectAt,
       closeAt: Infinity,
       isAwaited: false,
       isLingering: false,
     };
     this.#checkouts.add(checkout);
+    if (request !== null && isLog(request)) this.#lastOfLog = request.lane;
     return checkout;
   }
 
@@ -306,20 +350,21 @@ export class ConnectionPool {
     this.#checkouts.delete(checkout);
     connection.usedAt = this.#clock.now();
     // A connection beyond the size stays for inspections until it can replace a silent one, if there is any.
-    const isSurplus = this.#count >= this.size && !this.#checkouts.values().some(isSilent);
+    const isSurplus = this.#count >= this.#size.current && !this.#checkouts.values().some(isSilent);
     if (this.closed.aborted || isSurplus) connection.close();
     else this.#idle.push(connection);
-    this.#dispatch();
+    this.dispatch();
   }
 
   /** Closes a connection without a response. Its backend counts until an inspection finds it gone. */
   #abandon(checkout: Checkout): void {
+    this.#discountStall();
     checkout.connection.close();
     checkout.isAwaited = false;
     checkout.closeAt = Infinity;
     checkout.inspectAt = this.#clock.now();
     this.#inspectOverdue();
-    this.#dispatch();
+    this.dispatch();
   }
 
   /** Closes the idle connections that match, and forgets those that are closed. */
@@ -332,6 +377,8 @@ export class ConnectionPool {
 
   #tick(): void {
     this.#timer = null;
+    this.#discountStall();
+    this.#stalls.stop();
     const now = this.#clock.now();
     const surplus = this.#idle.length - KEPT_IDLE;
     this.#dropIdle(({ usedAt }, index) => index < surplus && now - usedAt > IDLE_MS);
@@ -341,7 +388,7 @@ export class ConnectionPool {
     }
     this.#inspectOverdue();
     this.#sweepOrphans();
-    this.#dispatch();
+    this.dispatch();
   }
 
   /** Returns an idle connection if a sweep is scheduled. A pooler's backends are no orphans: they serve other clients. */
@@ -385,12 +432,15 @@ export class ConnectionPool {
 
   async #inspect(): Promise<void> {
     this.#isInspecting = true;
+    let wasNeedless = false;
     try {
       using operation = new Operation(this.#clock, "inspect", {}, INSPECTION_WAIT_MS, this.closed);
       const checkout = await this.take(INSPECTION, operation);
+      const isExtra = this.#count > this.#size.current;
       checkout.closeAt =
         checkout.startedAt + INSPECTION_TIMEOUT_FACTOR * checkout.connection.inspectAfterMs;
       await this.run(checkout, (inspector) => this.#inspectWith(inspector));
+      wasNeedless = isExtra && !checkout.connection.isOpen;
     } catch (error) {
       this.connector.logger.debug("cannot inspect unanswered statements", {
         error: messageOf(error),
@@ -398,11 +448,17 @@ export class ConnectionPool {
       for (const checkout of this.#overdue())
         checkout.inspectAt = this.#clock.now() + checkout.connection.inspectAfterMs;
     }
+    this.#size.onInspected(wasNeedless);
     this.#isInspecting = false;
   }
 
+  /** Also inspects the overdue statements whose turn has not come, so they do not each cause their own inspections. */
   async #inspectWith(inspector: Connection): Promise<void> {
-    const overdue = this.#overdue();
+    const now = this.#clock.now();
+    const overdue = [...this.#checkouts].filter(
+      ({ request, overdueAt, inspectAt }) =>
+        request !== INSPECTION && now >= Math.min(overdueAt, inspectAt),
+    );
     const connections = overdue.map(({ connection }) => connection);
     const closed = connections.filter(({ isOpen }) => !isOpen);
     const backends = await this.#unlessRefused(Backends.find(inspector, connections));

@@ -51,6 +51,8 @@ export interface PostgresConnectOptions {
   readonly createClient: SqlClientFactory;
   readonly address: PostgresAddress;
   readonly host: PostgresHost;
+  /** End of the connection's tag: `:NODE:CLUSTER` if the node shares the budget of connections, or else empty. */
+  readonly tagSuffix: string;
   /** The address of the host's name; null: Bun resolves the name. */
   readonly ip: string | null;
   readonly password: string;
@@ -93,6 +95,7 @@ export class Connection {
       createClient,
       address,
       host,
+      tagSuffix,
       ip,
       password,
       runtime,
@@ -101,7 +104,7 @@ export class Connection {
     }: PostgresConnectOptions,
     tlsName: string | undefined,
   ) {
-    this.tag = `hedgerow:${runtime.random.id()}`;
+    this.tag = `hedgerow:${runtime.random.id()}${tagSuffix}`;
     this.host = host;
     this.isPooled = isPooled;
     this.#clock = runtime.clock;

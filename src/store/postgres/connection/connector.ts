@@ -27,6 +27,7 @@ export class Connector {
   /** Hosts that have returned the mark. */
   readonly #directHosts = new Set<PostgresHost>();
   readonly #resolver: HostResolver;
+  readonly #tagSuffix: string;
   #hasConnected = false;
   readonly #replaced = Promise.withResolvers<HedgerowError>();
   #replacedError: HedgerowError | null = null;
@@ -36,10 +37,13 @@ export class Connector {
     readonly reader: ServerReader,
     readonly runtime: Runtime,
     readonly logger: Logger,
+    /** Identifies the cluster in the census of connections; null if the connections are not part of the budget. */
+    readonly cluster: string | null,
     private readonly createClient: SqlClientFactory = (url, options) => new SQL(url, options),
   ) {
     this.name = addressName(address);
     this.#hosts = address.hosts;
+    this.#tagSuffix = cluster === null ? "" : `:${runtime.random.id()}:${cluster}`;
     this.#resolver = new HostResolver(runtime.clock);
     this.orphans = new OrphanedBackends(runtime.clock);
   }
@@ -119,6 +123,7 @@ export class Connector {
         createClient,
         address,
         host,
+        tagSuffix: this.#tagSuffix,
         ip,
         password,
         runtime,

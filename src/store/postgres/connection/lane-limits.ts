@@ -1,15 +1,17 @@
 /**
  * The lanes that share a node's connections, most urgent first. `inspection`: the search for statements without a
- * response. `own`: the cluster's own locks, settings and sessions. `users`: users' locks. `writes` and `reads`: the
- * log.
+ * response. `own`: the cluster's own locks, settings and sessions. `census`: the count of the server's connections.
+ * `users`: users' locks. `writes` and `reads`: the log.
  */
-export const LANES = ["inspection", "own", "users", "writes", "reads"] as const;
+export const LANES = ["inspection", "own", "census", "users", "writes", "reads"] as const;
 export type LaneName = (typeof LANES)[number];
 
-/** Connections of each lane at the default size of ten. */
+const READS_FIRST: readonly LaneName[] = [...LANES.slice(0, -2), "reads", "writes"];
+/** Connections of each lane at the maximum size of ten. */
 const MAX_CONNECTIONS: Readonly<Record<LaneName, number>> = {
   inspection: 1,
   own: 2,
+  census: 1,
   users: 2,
   writes: 2,
   reads: 4,
@@ -44,6 +46,11 @@ export class LaneLimits {
   /** Maximum connections of a lane. */
   of(lane: LaneName): number {
     return this.#limits[lane];
+  }
+
+  /** The order in which the lanes are served. If the log has one connection, its writes and reads take turns. */
+  orderAfter(lastOfLog: LaneName): readonly LaneName[] {
+    return this.#log === 1 && lastOfLog === "writes" ? READS_FIRST : LANES;
   }
 
   /** Whether a request may run beside these. */

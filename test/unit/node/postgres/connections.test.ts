@@ -172,8 +172,12 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
   test("seconds after a burst, a node has at most two connections", async () => {
     const { server, options } = await ownTables("bursting");
     const { node } = await startLeader(urlOf(server, "bursting"), options);
-    await burst(node);
-    expect(await countBackends(server, "bursting")).toBeWithin(3, 11);
+    // A pool does not grow just after a stall of this process.
+    await until("the pool grows", async () => {
+      await burst(node);
+      return (await countBackends(server, "bursting")) > 2;
+    });
+    expect(await countBackends(server, "bursting")).toBeLessThanOrEqual(10);
     await until("two are left", async () => (await countBackends(server, "bursting")) <= 2);
   });
 
@@ -192,14 +196,17 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
 
   test("at the user's connection limit, nodes work with the connections that they have", async () => {
     const { server, options } = await ownTables("limited");
-    const { node: leader, log } = await startLeader(urlOf(server, "limited"), options);
-    const { node: other } = await startNode(urlOf(server, "limited"), options);
+    const url = `${urlOf(server, "limited")}?pool_size=10`; // without it, the nodes would not try
+    const { node: leader, log } = await startLeader(url, options);
+    const { node: other } = await startNode(url, options);
     await untilOneCluster(leader, other);
     const { token } = leader;
     await server.sql("ALTER ROLE limited CONNECTION LIMIT 1");
-    await Promise.all([burst(leader), burst(other)]);
+    await until("the leader is refused", async () => {
+      await Promise.all([burst(leader), burst(other)]);
+      return log().includes("no further connection: calls wait for the open ones");
+    });
     expect([leader.isLeader, leader.token]).toEqual([true, token]);
-    expect(log()).toContain("no further connection: calls wait for the open ones");
   });
 
   test.each([

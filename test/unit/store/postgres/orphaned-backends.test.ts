@@ -3,6 +3,7 @@ import { SQL } from "bun";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { ConnectionLane } from "../../../../src/store/postgres/connection/connection-lane.ts";
 import { ConnectionPool } from "../../../../src/store/postgres/connection/connection-pool.ts";
+import { fixedBudget } from "../../../../src/store/postgres/connection/pool-size.ts";
 import { connectorOf } from "../../../../src/store/postgres/open.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { PostgresProxy, type UnknownParameters } from "../../../kit/postgres/proxy.ts";
@@ -22,7 +23,7 @@ async function poolBehindNat(user: string, unknown: UnknownParameters = "pass") 
   atEnd(() => nat[Symbol.asyncDispose]());
   const url = `postgres://${user}@${nat.host}/postgres?connect_timeout=2`;
   const connector = connectorOf({ url, lockTable: "none", logTable: "", runtime: systemRuntime() });
-  const pool = new ConnectionPool(connector, 10);
+  const pool = new ConnectionPool(connector, fixedBudget(10));
   atEnd(() => pool.close());
   const lane = new ConnectionLane(pool, "reads");
   const read = () => lane.read("read", { timeoutMs: 20_000 }, "SELECT 1");

@@ -424,5 +424,11 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
     isTimed: true,
   },
-  loads: { files: LONG_LOADS, lanes: 1, needs: CLIENT_NEEDS, isLong: true, isTimed: true },
+  loads: {
+    files: [...LONG_LOADS, "test/process/connection-budget.test.ts"],
+    lanes: 1,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+    isTimed: true,
+  },
 };

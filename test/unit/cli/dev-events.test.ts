@@ -61,12 +61,12 @@ test.each([
   ["a pipe", false],
 ])("a node's warning of a second service reaches %s, and others do not", async (_, isTerminal) => {
   const { clock } = systemRuntime();
-  let log = "";
-  const write = (line: string) => void (log += line);
+  const log: string[] = [];
+  const write = (line: string) => void log.push(line);
   const logger = createLogger({ clock, level: "warn", format: "pretty", write });
   logger.warn("a member is suspect");
   logger.warn("processes have different handlers", { fix: SECOND_SERVICE_FIX });
-  const child = { stderr: new Blob([log]).stream() } as unknown as NodeProcess;
+  const child = { stderr: new Blob(log).stream() } as unknown as NodeProcess;
   const planned = { number: 2, httpPort: 1, peerPort: 2, grpcPort: null };
   const node = new LocalNode(
     planned,
@@ -74,13 +74,13 @@ test.each([
     () => child,
     async () => true,
   );
-  let shown = "";
-  const show = (text: string) => void (shown += text);
+  const shown: string[] = [];
+  const show = (text: string) => void shown.push(text);
   const output = { isTerminal, write: show, draw: show };
   const view = devView(output as Parameters<typeof devView>[0], false, {});
   const reporter = new EventReporter(clock, [node], view, new AbortController().signal);
   await until("the log's end", () => node.exit !== null);
   const event = `node 2 warns: processes have different handlers  fix="${SECOND_SERVICE_FIX}"`;
   expect(reporter.latest.map(({ text }) => text)).toEqual([event]);
-  expect(shown).toContain(event);
+  expect(shown.join("")).toContain(event);
 });

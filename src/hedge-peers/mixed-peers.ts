@@ -27,6 +27,7 @@ export function mixedPeers(own: Peers, goCalls: () => GoCalls | null): Peers {
     },
     forget: (address) => own.forget(address),
     lastReplyAt: (address) => own.lastReplyAt?.(address),
+    lagGraceMs: () => own.lagGraceMs?.() ?? 0,
     isForeign: (address) => own.isForeign?.(address) === true,
   };
 }

@@ -63,9 +63,10 @@ export class Http1Connection implements ConnectionSink {
     address: Address,
     tls: TlsMaterial | null,
     signal: AbortSignal,
+    onAccepted?: () => void,
   ): Promise<Http1Connection> {
     const connection = new Http1Connection(address);
-    connection.#socket = await connect(address, tls, connection, signal);
+    connection.#socket = await connect(address, tls, connection, signal, onAccepted);
     return connection;
   }
 
@@ -193,13 +194,14 @@ export interface SocketConnection {
 /**
  * Opens a connection with TCP or mutual TLS. Uses Bun's own sockets, since those of node:net copy unsent data and pass
  * received data through another stream. That would add a third to the cost of a stream between nodes. Throws
- * `unavailable` if nothing was sent, or the signal's reason.
+ * `unavailable` if nothing was sent, or the signal's reason. Calls `onAccepted` before the handshake of TLS.
  */
 export async function connect(
   address: Address,
   tls: TlsMaterial | null,
   sink: ConnectionSink,
   signal: AbortSignal,
+  onAccepted?: () => void,
 ): Promise<SocketConnection> {
   signal.throwIfAborted();
   const target = parseHostPort(address);
@@ -236,6 +238,7 @@ export async function connect(
     socket: {
       open(socket) {
         opened = socket;
+        onAccepted?.();
         if (signal.aborted) socket.terminate();
         else if (tls === null) begin(socket);
       },

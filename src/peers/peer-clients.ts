@@ -26,6 +26,7 @@ import { ClusterId } from "./cluster-id.ts";
 import { isContact } from "./contacts.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import type { Isolation } from "./isolation.ts";
+import { LagMeter } from "./lag-meter.ts";
 import { requestTooLargeError } from "./link/calls.ts";
 import { ClientLink, type LinkContext, type LinkOwner } from "./link/client.ts";
 import type { CallMessage } from "./link/frames.ts";
@@ -38,6 +39,7 @@ import {
   type RequestSender,
   type SessionContext,
 } from "./peer-session.ts";
+import { ReconnectPacer } from "./reconnect-pacer.ts";
 import { UnaryCalls } from "./unary-calls.ts";
 
 export interface PeersOptions {
@@ -82,6 +84,7 @@ export class PeerClients implements Peers {
 
   constructor(private readonly options: PeersOptions) {
     const { clock, tls, streamLimits, maxCallBytes = MAX_CALL_BYTES } = options;
+    const lag = new LagMeter(clock);
     this.#context = {
       clock,
       tls,
@@ -92,6 +95,8 @@ export class PeerClients implements Peers {
       deadlines: new Deadlines(clock),
       idleLinks: new IdleConnections(clock),
       idleSockets: new IdleConnections(clock),
+      lag,
+      reconnects: new ReconnectPacer(clock, lag),
     };
   }
 
@@ -105,6 +110,7 @@ export class PeerClients implements Peers {
     return new Promise((resolve, reject) => {
       const target = this.#targets.get(method) ?? this.#addTarget(method);
       const peer = this.#peerAt(to);
+      if (target.isContact) this.#context.lag.start();
       if (signal?.aborted) throw canceledError(`${what} to ${to}`, signal);
       const timeoutMs = Math.min(wanted ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS);
       const message = encodeRequest(method.input, request, this.#context.maxCallBytes);
@@ -128,6 +134,10 @@ export class PeerClients implements Peers {
     return this.#peers.get(address)?.lastReplyAt;
   }
 
+  lagGraceMs(): number {
+    return this.#context.lag.graceMs;
+  }
+
   isForeign(address: Address): boolean {
     return this.#context.cluster.isForeign(address);
   }
@@ -143,6 +153,7 @@ export class PeerClients implements Peers {
    */
   async close(): Promise<void> {
     this.#closed = true;
+    this.#context.lag.stop();
     const error = new HedgerowError("stopped", "the node is stopping");
     const all = [...this.#peers.values(), ...this.#retired];
     this.#peers.clear();

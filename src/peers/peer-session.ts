@@ -6,18 +6,30 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { TlsMaterial } from "../tls/tls.ts";
 import { CHUNK_HEADROOM, Http1Connection, type HttpRequest } from "./http1.ts";
 import type { IdleConnections } from "./idle-connections.ts";
+import type { LagMeter } from "./lag-meter.ts";
+import { type Exchange, LateRequests } from "./late-requests.ts";
 import { SILENCE_MS } from "./link/limits.ts";
+import type { ReconnectPacer } from "./reconnect-pacer.ts";
 
 /**
  * Milliseconds before a refused connection is retried. A peer closes its port for less time to renew its certificate.
  */
 export const RENEWAL_MS = 25;
+/** Milliseconds after an abandoned request in which a new connection to that peer counts as a replacement. */
+const RECONNECT_WINDOW_MS = 30_000;
 
 /** Data that all sessions of a node share. */
 export interface SessionContext {
   readonly clock: Clock;
   readonly tls: () => TlsMaterial | null;
   readonly idleSockets: IdleConnections;
+  readonly lag: LagMeter;
+  readonly reconnects: ReconnectPacer;
+}
+
+export interface PeerRequest extends HttpRequest {
+  /** Whether the request may finish after its signal has aborted, which keeps its connection. Default false. */
+  readonly isContact?: boolean;
 }
 
 /** Sends requests to one peer. */
@@ -25,12 +37,13 @@ export interface RequestSender {
   /** Headroom: bytes that a request leaves free before each piece of its body. */
   readonly headroom: number;
   /** Resolves at the end of the response. `path` is as `pathOf` returns it. */
-  send(path: string, request: HttpRequest): Promise<void>;
-  /** Closes idle connections. Connections in use close after their request. */
+  send(path: string, request: PeerRequest): Promise<void>;
+  /** Closes idle connections, and those of late requests. Others close after their request. */
   close(): void;
   /**
    * Called when a request that was sent at `sentAt` is canceled without a response. If no other response has arrived
-   * since then, the connections may be broken, as after a partition. The next request then opens a new one.
+   * since then, the connections may be broken, as after a partition. The next request then opens a new one,
+   * unless one of the two nodes is known to be slow.
    */
   closeIfSilent(sentAt: number): void;
 }
@@ -45,44 +58,83 @@ export class PeerSession implements RequestSender {
   #generation = 0;
   /** Time of the peer's last response. */
   #lastReplyAt = Number.NEGATIVE_INFINITY;
+  /** Time at which a caller last left a request without its response. */
+  #abandonedAt = Number.NEGATIVE_INFINITY;
+  readonly #late: LateRequests;
 
   constructor(
     private readonly address: Address,
     private readonly context: SessionContext,
-  ) {}
+  ) {
+    this.#late = new LateRequests(context.clock);
+  }
 
-  async send(path: string, request: HttpRequest): Promise<void> {
+  async send(path: string, request: PeerRequest): Promise<void> {
     const material = this.context.tls();
     if (material !== this.#material) this.close();
     this.#material = material;
     const generation = this.#generation;
-    const idle = request.body instanceof Uint8Array ? this.#takeIdle() : undefined;
-    const connection = idle ?? (await this.#connect(request.signal));
-    await connection.send(`${PEER_BASE}${path}`, request);
-    this.#lastReplyAt = this.context.clock.now();
-    if (connection.isOpen && generation === this.#generation) this.#keep(connection);
-    else connection.close();
+    const isCurrent = () => generation === this.#generation;
+    try {
+      let idle = this.#takeIdleFor(request);
+      while (idle === undefined) {
+        const waitMs = this.#reserveConnection(request);
+        if (waitMs === 0) break;
+        await this.#late.waitForEnd(waitMs, request.signal);
+        idle = this.#takeIdleFor(request);
+      }
+      const exchange: Exchange = async (signal, onAccepted) => {
+        const connection = idle ?? (await this.#connect(signal, onAccepted));
+        await connection.send(`${PEER_BASE}${path}`, { ...request, signal });
+        this.#lastReplyAt = this.context.clock.now();
+        if (connection.isOpen && isCurrent()) this.#keep(connection);
+        else connection.close();
+      };
+      if (!request.isContact) await exchange(request.signal);
+      else await this.#late.run(exchange, request.signal, idle !== undefined, isCurrent);
+    } catch (error) {
+      if (request.signal.aborted) this.#abandonedAt = this.context.clock.now();
+      throw error;
+    }
   }
 
   close(): void {
     this.#generation++;
-    for (const close of this.#idle.values()) close();
+    this.#late.abortAll();
+    this.#closeIdle();
   }
 
   closeIfSilent(sentAt: number): void {
-    const silentMs = this.context.clock.now() - sentAt;
-    if (this.#lastReplyAt < sentAt && silentMs >= SILENCE_MS) this.close();
+    const { clock, lag } = this.context;
+    if (lag.graceMs > 0 || this.#late.hasRecentReply) return;
+    if (this.#lastReplyAt < sentAt && clock.now() - sentAt >= SILENCE_MS) this.#closeIdle();
+  }
+
+  /** Returns the milliseconds until the request may open a connection. After a result of 0 it opens one. */
+  #reserveConnection({ isContact }: PeerRequest): number {
+    const { clock, lag, reconnects } = this.context;
+    if (isContact && this.#late.size > 0) {
+      // A slow node waits for the late request's connection.
+      const waitMs = lag.graceMs || this.#late.pauseMs(this.#lastReplyAt);
+      if (waitMs > 0) return waitMs;
+    }
+    return clock.now() - this.#abandonedAt < RECONNECT_WINDOW_MS ? reconnects.reserve() : 0;
   }
 
   /** Retries a refused connection once. */
-  async #connect(signal: AbortSignal): Promise<Http1Connection> {
+  async #connect(signal: AbortSignal, onAccepted?: () => void): Promise<Http1Connection> {
+    const open = () => Http1Connection.open(this.address, this.#material, signal, onAccepted);
     try {
-      return await Http1Connection.open(this.address, this.#material, signal);
+      return await open();
     } catch (error) {
       if (!(error instanceof Error && isRefusedConnection(error.cause))) throw error;
       await sleep(this.context.clock, RENEWAL_MS, signal);
-      return Http1Connection.open(this.address, this.#material, signal);
+      return open();
     }
+  }
+
+  #closeIdle(): void {
+    for (const close of this.#idle.values()) close();
   }
 
   #keep(connection: Http1Connection): void {
@@ -95,8 +147,9 @@ export class PeerSession implements RequestSender {
     this.context.idleSockets.add(close);
   }
 
-  /** Takes the newest idle connection, which lets the others expire. */
-  #takeIdle(): Http1Connection | undefined {
+  /** Takes the newest idle connection, which lets the others expire. A link always opens its own. */
+  #takeIdleFor({ body }: HttpRequest): Http1Connection | undefined {
+    if (!(body instanceof Uint8Array)) return undefined;
     const connection = [...this.#idle.keys()].at(-1);
     if (connection !== undefined) this.#release(connection);
     return connection;

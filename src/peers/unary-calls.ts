@@ -160,6 +160,7 @@ export class UnaryCalls implements CallTracker {
       },
       body: prefix.length === 0 ? body : Buffer.concat([prefix, body]),
       signal,
+      isContact: call.target.isContact,
       onResponse(status, headers) {
         head = { status, headers };
         checkSize(Number(headers.get("content-length")));

@@ -51,6 +51,8 @@ export interface Peers {
   forget(address: Address): void;
   /** Time of the last successful reply from the address, by the clock's `now`. */
   lastReplyAt?(address: Address): number | undefined;
+  /** Milliseconds by which responses may seem late since this node itself is slow: 1 to 3 s, or 0 if it is not. */
+  lagGraceMs?(): number;
   /** Whether the node at the address has recently replied for another cluster. */
   isForeign?(address: Address): boolean;
   /** Whether calls also reach nodes of Go's hedge, and permits of these nodes are renewed. Default false. */

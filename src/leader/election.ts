@@ -125,7 +125,8 @@ export class Election {
     });
     this.partitions = new PartitionDetector({ ...options, isLeader: () => this.isLeader });
     this.#sharedAddress = new SharedAddressDetector(self, runtime.clock, leaseTiming(leaseMs));
-    this.#requestLog = new YieldRequestLog(runtime.clock, logger, leaseTiming(leaseMs));
+    const isSlow = () => (options.peers.lagGraceMs?.() ?? 0) > 0;
+    this.#requestLog = new YieldRequestLog(runtime.clock, logger, leaseTiming(leaseMs), isSlow);
     this.#monitor = new LeaderMonitor({
       store,
       runtime,

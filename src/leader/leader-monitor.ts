@@ -9,12 +9,15 @@ import {
   cutOffProblem,
   SHARED_ADDRESS_FIX,
   sharedAddressProblem,
+  SLOW_NODE_FIX,
 } from "./network-problems.ts";
 import type { SharedAddressDetector } from "./shared-address-detector.ts";
 import { YieldRequester, type YieldRequesterOptions } from "./yield-requester.ts";
 
 /** Consecutive pings that a leader must miss before it is asked to yield. There is one ping per third of a lease. */
 const MISSED_PINGS = 3;
+/** The same for pings during which this node itself was slow. */
+const MISSED_PINGS_WHILE_SLOW = 30;
 
 export interface LeaderMonitorOptions
   extends YieldRequesterOptions, Pick<LeaderAccess, "directory" | "peers" | "onLeaderUnreachable"> {
@@ -28,6 +31,7 @@ interface SilentLeader {
   /** Time of the first ping without a response. */
   readonly since: number;
   missed: number;
+  missedWhileSlow: number;
 }
 
 /** The lock's row when last read. Its times are by this node's clock. */
@@ -109,17 +113,25 @@ export class LeaderMonitor {
       this.#checkedToken = newest.token;
       return this.#withdraw();
     }
-    this.#silent ??= { address: leader, since, missed: 0 };
-    this.#silent.missed++;
+    this.#silent ??= { address: leader, since, missed: 0, missedWhileSlow: 0 };
+    this.#countMiss(this.#silent);
     if (this.#isCutOff(this.#silent)) await this.#askToYield(leader);
     onLeaderUnreachable(); // reads the lock's row, which shows whether the leader still renews its lease
+  }
+
+  #countMiss(silent: SilentLeader): void {
+    if (this.#graceMs() === 0) silent.missed++;
+    else if (++silent.missedWhileSlow === MISSED_PINGS) {
+      const problem = `this process is slow, and gets no response from the leader ${silent.address} in time`;
+      this.options.logger.warn(`${problem}: ${SLOW_NODE_FIX}`);
+    }
   }
 
   async #reaches(leader: string): Promise<boolean> {
     const { peers, timing, logger } = this.options;
     const lastReplyAt = peers.lastReplyAt?.(leader) ?? Number.NEGATIVE_INFINITY;
     if (this.#now() - lastReplyAt < timing.renewEveryMs) return true;
-    const call = { timeoutMs: timing.renewEveryMs, signal: this.#stopped.signal };
+    const call = { timeoutMs: timing.renewEveryMs + this.#graceMs(), signal: this.#stopped.signal };
     try {
       await peers.unary(leader, PeerService.method.announce, {}, call);
       return true;
@@ -130,10 +142,11 @@ export class LeaderMonitor {
   }
 
   /** Whether the leader has renewed its lease since it stopped responding. If so, it is alive and reaches the store. */
-  #isCutOff({ address, since, missed }: SilentLeader): boolean {
+  #isCutOff({ address, since, missed, missedWhileSlow }: SilentLeader): boolean {
     const seen = this.#seen;
     const isAlive = seen?.writer === address && seen.renewedAt > since;
-    return missed >= MISSED_PINGS && isAlive && !this.#stopped.signal.aborted;
+    const isSilent = missed >= MISSED_PINGS || missedWhileSlow >= MISSED_PINGS_WHILE_SLOW;
+    return isSilent && isAlive && !this.#stopped.signal.aborted;
   }
 
   async #askToYield(leader: string): Promise<void> {
@@ -157,6 +170,10 @@ export class LeaderMonitor {
     this.#silent = null;
     this.options.directory.cutOffAddress = null;
     await this.#requester.withdraw();
+  }
+
+  #graceMs(): number {
+    return this.options.peers.lagGraceMs?.() ?? 0;
   }
 
   #now(): number {

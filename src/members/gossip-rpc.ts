@@ -221,11 +221,12 @@ export class GossipRpc {
   }
 
   async servePingIndirect(request: PingIndirectRequest, call: ServedCall) {
-    const { cluster, table, timing, logger } = this.options;
+    const { cluster, table, timing, logger, peers } = this.options;
     if (request.label !== cluster.label) throw malformedError();
     const target = table.find(request.target);
     if (target === undefined || target.address !== request.address) throw malformedError();
-    const timeoutMs = Math.min(NACK_SHARE * call.timeoutMs, timing.probeIntervalMs);
+    const graceMs = peers.lagGraceMs?.() ?? 0;
+    const timeoutMs = Math.min(NACK_SHARE * call.timeoutMs, timing.probeIntervalMs + graceMs);
     try {
       await this.ping(target, timeoutMs);
       return { reached: true };
@@ -234,6 +235,8 @@ export class GossipRpc {
         member: target.address,
         error: messageOf(error),
       });
+      // A nack would confirm the suspicion.
+      if (graceMs > 0 && HedgerowError.is(error, "timeout")) throw error;
       return { reached: false };
     }
   }

@@ -59,6 +59,8 @@ export class Gossip {
   /** Callers that wait until this node's newest record has been sent. */
   readonly #announceWaiters: (() => void)[] = [];
   #rounds = 0;
+  /** Number of pings with updates that await their responses. */
+  #updatePings = 0;
   #lastIncarnation: number;
   #incarnationRises = 0;
   #running = false;
@@ -320,15 +322,25 @@ export class Gossip {
     delete this.#timers.updates;
     const hasUpdates = this.#table.hasUpdates || this.#notices.hasUpdates;
     if (!hasUpdates || this.#table.names.size < 2) return;
-    const { timing } = this.options;
     this.#timers.updates = this.#stalls.schedule(ms, () => {
-      const timeoutMs = timing.probeTimeoutMs * this.#health.factor;
-      // Notices go to one member at a time, since there may be a constant stream of them.
-      const fanout = this.#table.hasUpdates ? timing.gossipFanout : 1;
-      for (const member of this.#pickOthers(fanout)) void this.#pingQuietly(member, timeoutMs);
-      this.#scheduleUpdates(timing.gossipIntervalMs);
+      this.#sendUpdates();
+      this.#scheduleUpdates(this.options.timing.gossipIntervalMs);
       this.#resolveAnnounced();
     });
+  }
+
+  #sendUpdates(): void {
+    const { timing, peers } = this.options;
+    const graceMs = peers.lagGraceMs?.() ?? 0;
+    const timeoutMs = timing.probeTimeoutMs * this.#health.factor + graceMs;
+    // Notices go to one member at a time, since there may be a constant stream of them.
+    const fanout = this.#table.hasUpdates ? timing.gossipFanout : 1;
+    // A slow node has one round pending. A node that was cut off must not wait for its lost pings before it refutes.
+    const count = graceMs > 0 ? Math.max(0, fanout - this.#updatePings) : fanout;
+    for (const member of this.#pickOthers(count)) {
+      this.#updatePings++;
+      void this.#pingQuietly(member, timeoutMs).then(() => this.#updatePings--);
+    }
   }
 
   #scheduleDeaths(): void {

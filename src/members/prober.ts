@@ -52,11 +52,17 @@ export class Prober {
   }
 
   async #probeMember(target: MemberRecord, startedAt: number): Promise<void> {
-    const { runtime, timing, table, health, rpc, stats } = this.options;
+    const { runtime, timing, table, health, rpc, stats, peers } = this.options;
     const { clock, random } = runtime;
-    const intervalMs = timing.probeIntervalMs * health.factor;
+    const graceMs = peers.lagGraceMs?.() ?? 0;
+    const intervalMs = timing.probeIntervalMs * health.factor + 2 * graceMs;
     const direct = rpc.ping(target, intervalMs);
-    using inTime = new Operation(clock, "ping", {}, timing.probeTimeoutMs * health.factor);
+    using inTime = new Operation(
+      clock,
+      "ping",
+      {},
+      timing.probeTimeoutMs * health.factor + graceMs,
+    );
     try {
       await inTime.race(direct);
       stats.probes.answered++;

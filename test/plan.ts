@@ -101,6 +101,7 @@ const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
+const STARVED_NODES = "test/process/long/starved-nodes.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder(
   "process/measured",
@@ -152,6 +153,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   CLIENT_INSTALLERS,
   OLDEST_BUN,
   MEASURED,
+  STARVED_NODES,
   FAIL_OVER_TIMES,
   ATTACH_TIMES,
   STATE_TRIAL,
@@ -425,7 +427,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isTimed: true,
   },
   loads: {
-    files: [...LONG_LOADS, "test/process/connection-budget.test.ts"],
+    files: [...LONG_LOADS, STARVED_NODES, "test/process/connection-budget.test.ts"],
     lanes: 1,
     needs: CLIENT_NEEDS,
     isLong: true,

@@ -56,6 +56,7 @@ const node: library.HedgerowNode = await Hedgerow.start({
   ...("shards" in options && { onKey: appendLine }),
   ...(hasCarts && { keyStates: { "carts/": CART } }),
   onSend: (message) => message,
+  onBroadcast: (message) => message,
   onStream: (messages) => messages,
   ...options,
 });
@@ -77,6 +78,14 @@ function reportOwned(key: string): void {
 /** Claims that this pod has acquired. It never releases them. */
 const claims: (library.HeldLock | library.HeldPermit)[] = [];
 let endSchedule = (): void => {};
+/** The messages and values that the pod's subscriber and watches have received. */
+const received = new Set<string>();
+let connections = 0;
+
+/** An error of the loop ends the process. */
+async function collect<T>(items: AsyncIterable<T>, textOf: (item: T) => string): Promise<void> {
+  for await (const item of items) received.add(textOf(item));
+}
 
 const actions = {
   status: () => node.status(),
@@ -105,6 +114,34 @@ const actions = {
   },
 
   send: async (text: string) => new TextDecoder().decode(await node.send(text, CALL)),
+
+  /** Returns the number of replies without an error. */
+  broadcast: async (text: string) =>
+    (await node.broadcast(text, CALL)).filter((reply) => "data" in reply).length,
+
+  publish: (topic: string, text: string) => node.publish(topic, text, CALL),
+
+  async subscribe(topic: string): Promise<void> {
+    void collect(await node.subscribe(topic, CALL), ({ data }) => new TextDecoder().decode(data));
+  },
+
+  watch(keys: readonly string[]): void {
+    for (const key of keys) void collect(node.watch(key, { fromId: "" }), ({ value }) => value);
+  },
+
+  hasReceived: (texts: readonly string[]) => texts.every((text) => received.has(text)),
+
+  /** Counts the calls of `Bun.connect` from now on. A node opens each connection to a peer with one. */
+  countConnections(): void {
+    const { connect } = Bun;
+    const counted = (options: Bun.TCPSocketConnectOptions) => {
+      connections++;
+      return connect(options);
+    };
+    Object.assign(Bun, { connect: counted });
+  },
+
+  connections: () => connections,
 
   /** Sends the text to the leader letter by letter, and returns the echo. */
   async stream(text: string): Promise<string> {

@@ -33,6 +33,8 @@ type PodOptions = Pick<HedgerowOptions, "shards" | "store"> & {
 export class Pod {
   readonly events: PodEvent[] = [];
   address = "";
+  /** The node's warnings and errors so far. */
+  stderr = "";
   readonly #child: Bun.Subprocess<"ignore", "ignore", "pipe">;
   readonly #started = Promise.withResolvers<void>();
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
@@ -52,6 +54,10 @@ export class Pod {
     });
     atEnd(() => this.kill());
     void this.#failCallsAtExit();
+  }
+
+  get pid(): number {
+    return this.#child.pid;
   }
 
   /** Resolves when the node has started. Rejects with the process's stderr if it ends before. */
@@ -100,8 +106,9 @@ export class Pod {
   }
 
   async #failCallsAtExit(): Promise<void> {
-    const stderr = await new Response(this.#child.stderr).text();
-    const error = new Error(`the ${this.version} pod has ended:\n${stderr}`);
+    for await (const text of this.#child.stderr.pipeThrough(new TextDecoderStream()))
+      this.stderr += text;
+    const error = new Error(`the ${this.version} pod has ended:\n${this.stderr}`);
     for (const waiting of [this.#started, ...this.#calls.values()]) waiting.reject(error);
   }
 }

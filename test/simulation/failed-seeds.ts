@@ -4,6 +4,7 @@
 /** By simulation. */
 export const FAILED_SEEDS = {
   attach: [],
+  bursts: [],
   cluster: [354869070, 354869098, 354869109],
   feeds: [],
   lateRequests: [],

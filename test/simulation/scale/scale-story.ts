@@ -87,6 +87,17 @@ export class ScaleStory extends Story {
     });
   }
 
+  /** Whether each shard is held by the node that all running nodes name as its owner. */
+  areShardsSettled(): boolean {
+    const { running } = this;
+    const held = running.flatMap(({ address, core }) =>
+      core.owners.shardHolder.claims().map(({ shard }) => ({ shard, address })),
+    );
+    const isNamed = ({ shard, address }: (typeof held)[number]) =>
+      running.every(({ core }) => core.owners.shardHolder.ownerOf(shard)?.address === address);
+    return held.length === SHARDS && held.every(isNamed);
+  }
+
   /** Adds nodes at new addresses. Passes time until they and their services have started. */
   addNodes(count: number): SimulatedNode[] {
     const { cluster } = this;

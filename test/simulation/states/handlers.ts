@@ -47,7 +47,7 @@ export class LoggingHandlers {
   readonly #runs: { readonly run: StepRun; readonly owner: SimulatedNode }[] = [];
   readonly #prng: Prng;
 
-  constructor(private readonly cluster: SkewedCluster) {
+  constructor(private readonly cluster: Pick<SkewedCluster, "prng" | "scheduler" | "setBackMs">) {
     this.#prng = cluster.prng.fork();
   }
 

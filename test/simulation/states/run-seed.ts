@@ -1,9 +1,6 @@
 import { OwnerService } from "../../../src/gen/hedgerow/v1/owners_pb.ts";
-import type { Core } from "../../../src/node/core.ts";
-import type { ListedAlarm } from "../../../src/states/alarms/alarm-admin.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import { stepViolations } from "../../kit/histories/step-checks.ts";
-import type { KeyEnd, StepHistory } from "../../kit/histories/step-history.ts";
+import type { StepHistory } from "../../kit/histories/step-history.ts";
 import { SHARDS } from "../attach/grant-checker.ts";
 import { injectProcessFaults } from "../attach/process-faults.ts";
 import { RECOVERY_MS } from "../attach/progress-checker.ts";
@@ -13,9 +10,10 @@ import type { SimulatedNode } from "../world/cluster.ts";
 import { injectFaults } from "../world/faults.ts";
 import { Tempo } from "../world/tempo.ts";
 import { injectOwnerFaults } from "./faults.ts";
-import { KEYS, LoggingHandlers, PLANNED_FAILURE, PREFIX } from "./handlers.ts";
+import { LoggingHandlers, PLANNED_FAILURE, PREFIX } from "./handlers.ts";
+import { LastCalls } from "./last-calls.ts";
 import { SkewedCluster } from "./skewed-cluster.ts";
-import { StateTable, writerOf } from "./state-table.ts";
+import { StateTable } from "./state-table.ts";
 import { StateWatchers } from "./watchers.ts";
 import { StepWorkload } from "./workload.ts";
 
@@ -25,10 +23,6 @@ const FAULTS_MS = 25_000;
 const UNTIL_TRIMMING_MS = 72_000;
 /** Mean pauses of one caller. */
 const PAUSE_MS = { busy: 200, calm: 1_500 } as const;
-/** Longer than each call's default timeout. */
-const CALL_MS = 60_000;
-/** In the end all wall clocks jump ahead again and again, so alarms need not wait for their retries or for a wrong time. */
-const FAST_FORWARD = { jumpMs: 3_600_000, everyMs: 1_200, maxJumps: 60 } as const;
 
 export interface StateRun {
   readonly seed: number;
@@ -65,11 +59,12 @@ export function runStateSeed(seed: number, faultsMs = FAULTS_MS): StateRun {
   scheduler.runUntil(untilMs);
 
   world.recover();
-  const unanswered = world.await(workload.sendToEach(world.core));
-  world.ringAllAlarms();
+  const last = new LastCalls(cluster);
+  const unanswered = last.await(workload.sendToEach(last.core));
+  last.ringAllAlarms();
   scheduler.runUntilDone(scheduler.now + RECOVERY_MS, () => watchers.behind().length === 0);
   const { messages } = workload;
-  const history = { ends: world.readEnds(), runs: handlers.runs, messages, commits: table.commits };
+  const history = { ends: last.readEnds(), runs: handlers.runs, messages, commits: table.commits };
   const violations = [
     ...stepViolations(history),
     ...[table, watchers, workload, world.observer].flatMap((checker) => checker.violations),
@@ -127,11 +122,6 @@ class StateWorld {
     this.#startServices();
   }
 
-  /** The node of the last calls. */
-  get core(): Core {
-    return (this.cluster.nodes[0] as SimulatedNode).core;
-  }
-
   /** Ends the faults, and gives the cluster its time to recover. */
   recover(): void {
     const { scheduler } = this.cluster;
@@ -140,45 +130,6 @@ class StateWorld {
     scheduler.runUntil(scheduler.now + 1); // the last processes restart
     this.#startServices();
     scheduler.runUntil(scheduler.now + RECOVERY_MS);
-  }
-
-  /** Passes time until no alarm is pending, or for a limited time. */
-  ringAllAlarms(): void {
-    const { cluster } = this;
-    const { jumpMs, everyMs, maxJumps } = FAST_FORWARD;
-    for (let i = 0; i < maxJumps && this.#listAlarms().some(({ at }) => at !== null); i++) {
-      for (const { machine } of cluster.nodes) cluster.jump(machine, jumpMs);
-      cluster.scheduler.runUntil(cluster.scheduler.now + everyMs);
-    }
-  }
-
-  readEnds(): KeyEnd[] {
-    const alarms = this.#listAlarms();
-    return KEYS.map((key) => {
-      const [state] = this.await(this.core.log.get(key));
-      const { phase = "none" } = alarms.find((alarm) => alarm.key === key) ?? {};
-      return {
-        key,
-        writer: writerOf(state?.value ?? ""),
-        alarm: phase === "late" ? "pending" : phase,
-      };
-    });
-  }
-
-  /** Passes time until the call ends. Returns its value, or throws its error. */
-  await<T>(call: Promise<T>): T {
-    const { scheduler } = this.cluster;
-    const results: PromiseSettledResult<T>[] = [];
-    void Promise.allSettled([call]).then((settled) => results.push(...settled));
-    scheduler.runUntilDone(scheduler.now + CALL_MS, () => results.length > 0);
-    const [result] = results;
-    if (result?.status === "fulfilled") return result.value;
-    throw result?.reason ?? new Error(`a call has not ended within ${CALL_MS} ms`);
-  }
-
-  #listAlarms(): ListedAlarm[] {
-    const query = { prefix: PREFIX, after: "", phases: [], limit: 0 };
-    return this.await((this.core.alarms as Alarms).admin.list(query, {})).alarms;
   }
 
   /** Leaves each node with `--attach` with at least one process, and only with processes that have handlers. */

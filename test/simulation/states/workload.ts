@@ -31,6 +31,7 @@ export class StepWorkload {
   readonly messages: StepMessage[] = [];
   readonly violations: string[] = [];
   #directWrites = 0;
+  #isStopped = false;
   readonly #prng: Prng;
 
   constructor(private readonly cluster: SimulatedCluster) {
@@ -42,7 +43,7 @@ export class StepWorkload {
     const { scheduler, nodes } = this.cluster;
     const prng = this.#prng;
     const next = () => {
-      if (scheduler.now >= untilMs) return;
+      if (this.#isStopped || scheduler.now >= untilMs) return;
       const node = prng.pick(nodes);
       const key = prng.pick(prng.chance(0.4) ? BUSY_KEYS : KEYS);
       if (isUp(node) && node.core.running) {
@@ -52,6 +53,11 @@ export class StepWorkload {
       scheduler.after(prng.between(0, 2 * pauseMs), next);
     };
     for (let i = 0; i < SENDERS; i++) scheduler.after(prng.between(0, pauseMs), next);
+  }
+
+  /** Starts no more random calls. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   /** Sends each key a message that changes it. The doomed key gets an alarm. Resolves to the messages without a reply. */

@@ -126,6 +126,7 @@ const SLOW_SIBLINGS = [
   "test/repo/package/attach.test.ts",
   "test/unit/cli/slow/doctor-cluster.test.ts",
 ];
+const LARGE_CLUSTERS = "test/process/scale/*.test.ts";
 const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
 const LOST_WRITES = "test/unit/node/postgres/lost-writes.test.ts";
 const RESTORES = "test/repo/docs/restore.test.ts";
@@ -161,6 +162,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   QUERY_PLANS,
   RESTORES,
   LOST_WRITES,
+  LARGE_CLUSTERS,
 ].flat();
 
 const SIMULATIONS = [
@@ -367,6 +369,14 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: ["test/contract/postgres/", "test/kit/postgres/"],
     lanes: 2,
     needs: ["postgres18", "pgbouncer"],
+  },
+  scale: {
+    files: [LARGE_CLUSTERS, "test/simulation/slow/burst.test.ts"],
+    lanes: 1,
+    needs: CLUSTER_NEEDS,
+    isLong: true,
+    isTimed: true,
+    usesBinary: true,
   },
   "cluster-times": {
     files: [

@@ -72,6 +72,7 @@ export function testVariablesOf(
     HEDGEROW_LONG: isLong ? "1" : "0",
     TEST_TIMED: isTimed ? "1" : "0",
     TEST_SEED: `${seed}`,
+    TEST_SCALE: "1",
     TEST_BINARY: usesBinary ? join(root, "dist/hedgerow") : "",
     FUZZ_RUNS: "",
     FUZZ_SEED: "",

@@ -221,9 +221,11 @@ export interface ClusterOptions {
 
 /** Nodes on one store, in a temporary folder. Disposing kills the nodes and removes the folder. */
 export class Cluster implements AsyncDisposable {
+  readonly #nodes: Node[] = [];
+
   private constructor(
     readonly folder: string,
-    readonly nodes: readonly Node[],
+    private readonly flags: readonly string[],
     private readonly store: ClusterOptions["store"],
   ) {}
 
@@ -232,9 +234,21 @@ export class Cluster implements AsyncDisposable {
     const places = options.places ?? freePlaces(count);
     const flags = ["--lease", lease, ...(store?.flags ?? []), ...(options.flags ?? [])];
     const folder = await mkdtemp(join(tmpdir(), "hedgerow-cluster-"));
-    const nodes = places.map((place) => new Node(folder, place, flags, binary, store?.env ?? {}));
-    for (const node of nodes) node.start();
-    return new Cluster(folder, nodes, store);
+    const cluster = new Cluster(folder, flags, store);
+    for (const place of places) cluster.add(place, binary);
+    return cluster;
+  }
+
+  get nodes(): readonly Node[] {
+    return this.#nodes;
+  }
+
+  /** Starts a further node. */
+  add(place: Place, binary: string): Node {
+    const node = new Node(this.folder, place, this.flags, binary, this.store?.env ?? {});
+    this.#nodes.push(node);
+    node.start();
+    return node;
   }
 
   get living(): readonly Node[] {

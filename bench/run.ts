@@ -25,6 +25,7 @@ const BENCHMARKS: Benchmarks = {
   "sqlite-log": () => import("./cases/sqlite-log.ts"),
   semaphore: () => import("./cases/semaphore.ts"),
   gossip: () => import("./cases/gossip.ts"),
+  scale: () => import("./cases/scale/scale.ts"),
   many: () => import("./cases/many.ts"),
   shard: () => import("./cases/shard.ts"),
   route: () => import("./cases/route.ts"),

@@ -1,0 +1,4 @@
+/** The name of a cluster's row. */
+export function nameOf(nodes: number): string {
+  return `${nodes} nodes`;
+}

@@ -67,6 +67,16 @@ const rung = (at = 110) =>
     .commit(at + 1, { writer: "r", alarm: null });
 const overwritten = () => written().commit(10, { writer: "d", isDirect: true });
 
+test("a step may leave the stored alarm only if it sets the same millisecond", () => {
+  const setAgain = (delayMs: number) =>
+    armed()
+      .run("b!", 10, "a!", { verb: "set", message: "b", delayMs })
+      .commit(12, { writer: "b!" })
+      .ending(FAILED);
+  expect(setAgain(91.5).check()).not.toContain("not together");
+  expect(setAgain(92.5).check()).toContain("not together");
+});
+
 test("an alarm that fires for the state after a direct deletion is a violation", () => {
   const story = armed()
     .commit(10, { writer: "", isDirect: true })

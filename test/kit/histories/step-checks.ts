@@ -154,7 +154,9 @@ class KeyChecker {
       const dueAt = (run.wallAt ?? run.at) + (run.delayMs ?? 0);
       // A due time leaves a failing alarm its count and its pause.
       const mayKeep = (run.delayMs ?? 0) <= 0 && this.#alarmRow?.attempts !== undefined;
-      const storedAt = (mayKeep ? this.#alarmRow : commit.alarm)?.at;
+      // A step that sets the stored alarm's millisecond again has no change to write.
+      const isUnchanged = Bun.deepEquals(this.#alarmRow, { at: Math.ceil(dueAt) });
+      const storedAt = (mayKeep || isUnchanged ? this.#alarmRow : commit.alarm)?.at;
       if (storedAt === undefined) this.#report("not together", `${describe(run)} lacks its alarm`);
       return { setter: run, dueAt, storedAt };
     }

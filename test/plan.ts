@@ -371,7 +371,12 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     needs: ["postgres18", "pgbouncer"],
   },
   scale: {
-    files: [LARGE_CLUSTERS, "test/simulation/slow/burst.test.ts"],
+    files: [
+      LARGE_CLUSTERS,
+      STARVED_NODES,
+      "test/process/connection-budget.test.ts",
+      "test/simulation/slow/burst.test.ts",
+    ],
     lanes: 1,
     needs: CLUSTER_NEEDS,
     isLong: true,
@@ -436,11 +441,5 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
     isTimed: true,
   },
-  loads: {
-    files: [...LONG_LOADS, STARVED_NODES, "test/process/connection-budget.test.ts"],
-    lanes: 1,
-    needs: CLIENT_NEEDS,
-    isLong: true,
-    isTimed: true,
-  },
+  loads: { files: LONG_LOADS, lanes: 1, needs: CLIENT_NEEDS, isLong: true, isTimed: true },
 };

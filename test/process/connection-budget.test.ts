@@ -10,15 +10,12 @@ import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { PostgresServer } from "../kit/postgres/server.ts";
 import { createUser } from "../kit/postgres/services.ts";
 import { RELEASE_DD91C41B } from "../kit/released.ts";
+import { scaled } from "../kit/scaled.ts";
 import { until } from "../kit/wait.ts";
 import { NeighborService } from "./neighbor-service.ts";
 import { Cluster, freePlaces, type Node } from "./processes.ts";
 
 setDefaultTimeout(600_000);
-
-/** Shrinks the large scenarios for a small machine: 0.3 gives 9 nodes and `max_connections=30`. */
-const SCALE = Number(process.env.TEST_SCALE ?? 1);
-const scaled = (count: number) => Math.round(count * SCALE);
 
 interface Scenario {
   readonly name: string;

@@ -1,4 +1,4 @@
-"""The service of `bench states`: `states_python.py threads steps|recipe|methods|decoding URL`. state-cluster.ts has its messages."""
+"""The service of `bench states`: `states_python.py threads HANDLERS URL`. state-cluster.ts has its messages."""
 
 import base64
 import json

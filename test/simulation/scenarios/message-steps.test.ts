@@ -270,7 +270,7 @@ test("a key under a state prefix never reaches onKey, and other keys do", () => 
   const story = new StepStory({}, { stepRunner: undefined });
   expect(story.errorOf("move")).toMatchObject({
     code: "no_handler",
-    message: expect.stringContaining('state prefix "games/": give each node'),
+    message: expect.stringContaining('state prefix "games/": roll out the handler'),
   });
   expect(story.value(story.start("", {}, "other"))).toBe("plain");
 });

@@ -9,7 +9,7 @@ export const MAX_LATE_REQUESTS = 8;
 const SLOW_PEER = { requests: 2, pauseMs: 1_000 } as const;
 
 /** Sends a request, and resolves at the end of its response. `onAccepted`: the peer has accepted a new connection. */
-export type Exchange = (signal: AbortSignal, onAccepted?: () => void) => Promise<void>;
+export type PeerExchange = (signal: AbortSignal, onAccepted?: () => void) => Promise<void>;
 
 interface RunningRequest {
   /** Closes the request's connection. */
@@ -41,7 +41,7 @@ export class LateRequests {
    * still wanted. `isReused`: it has a connection from the start.
    */
   run(
-    exchange: Exchange,
+    exchange: PeerExchange,
     signal: AbortSignal,
     isReused: boolean,
     isWanted: () => boolean,

@@ -7,7 +7,7 @@ import type { TlsMaterial } from "../tls/tls.ts";
 import { CHUNK_HEADROOM, Http1Connection, type HttpRequest } from "./http1.ts";
 import type { IdleConnections } from "./idle-connections.ts";
 import type { LagMeter } from "./lag-meter.ts";
-import { type Exchange, LateRequests } from "./late-requests.ts";
+import { type PeerExchange, LateRequests } from "./late-requests.ts";
 import { SILENCE_MS } from "./link/limits.ts";
 import type { ReconnectPacer } from "./reconnect-pacer.ts";
 
@@ -83,7 +83,7 @@ export class PeerSession implements RequestSender {
         await this.#late.waitForEnd(waitMs, request.signal);
         idle = this.#takeIdleFor(request);
       }
-      const exchange: Exchange = async (signal, onAccepted) => {
+      const exchange: PeerExchange = async (signal, onAccepted) => {
         const connection = idle ?? (await this.#connect(signal, onAccepted));
         await connection.send(`${PEER_BASE}${path}`, { ...request, signal });
         this.#lastReplyAt = this.context.clock.now();

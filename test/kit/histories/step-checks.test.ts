@@ -74,6 +74,8 @@ test("a step may leave the stored alarm only if it sets the same millisecond", (
       .commit(12, { writer: "b!" })
       .ending(FAILED);
   expect(setAgain(91.5).check()).not.toContain("not together");
+  expect(setAgain(90).check()).not.toContain("not together"); // set just before the commit
+  expect(setAgain(88).check()).toContain("not together");
   expect(setAgain(92.5).check()).toContain("not together");
 });
 

@@ -155,7 +155,10 @@ class KeyChecker {
       // A due time leaves a failing alarm its count and its pause.
       const mayKeep = (run.delayMs ?? 0) <= 0 && this.#alarmRow?.attempts !== undefined;
       // A step that sets the stored alarm's millisecond again has no change to write.
-      const isUnchanged = Bun.deepEquals(this.#alarmRow, { at: Math.ceil(dueAt) });
+      // A real owner adds the delay to its time between the handler's start and the commit.
+      const latestAt = run.wallAt === undefined ? commit.at + 1 + (run.delayMs ?? 0) : dueAt;
+      const { at = Number.NaN, attempts } = this.#alarmRow ?? {};
+      const isUnchanged = attempts === undefined && at >= dueAt && at <= Math.ceil(latestAt);
       const storedAt = (mayKeep || isUnchanged ? this.#alarmRow : commit.alarm)?.at;
       if (storedAt === undefined) this.#report("not together", `${describe(run)} lacks its alarm`);
       return { setter: run, dueAt, storedAt };

@@ -1,6 +1,7 @@
 // A cluster grows and shrinks under load: from 10 to 100 nodes and back in the extended suite, and from 3 to 12 in CI.
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { ShardHolder } from "../../../src/owners/shard-holder.ts";
+import { atEnd } from "../../kit/at-end.ts";
 import { LONG } from "../../kit/long.ts";
 import { scaled } from "../../kit/scaled.ts";
 import { expectFound } from "../control.ts";
@@ -39,16 +40,20 @@ test("control: if owners reply before the commit, and watches skip versions, the
   expectFound([1], violationsOf, /^42 reply before/, /^43 not watched/);
 });
 
-test("control: if a node keeps the claims of the shards that it releases, two holders are found", () => {
+test("control: if a node uses its claim once more after another node has taken the shard, two holders are found", () => {
   const { claim } = ShardHolder.prototype;
-  const kept = new Map<ShardHolder, Map<number, ReturnType<typeof claim>>>();
-  using _ = spyOn(ShardHolder.prototype, "claim").mockImplementation(function (
-    this: ShardHolder,
-    shard,
-  ) {
-    const claims = kept.getOrInsertComputed(this, () => new Map());
-    claims.set(shard, claim.call(this, shard) ?? claims.get(shard) ?? null);
-    return claims.get(shard) ?? null;
-  });
+  type Claims = Map<ShardHolder, ReturnType<typeof claim>>;
+  const byShard = new Map<number, Claims>();
+  atEnd(() => Object.assign(ShardHolder.prototype, { claim }));
+  // A spy would record millions of calls.
+  ShardHolder.prototype.claim = function (shard) {
+    const claims = byShard.getOrInsertComputed(shard, () => new Map());
+    const held = claim.call(this, shard);
+    if (held !== null) claims.set(this, held);
+    if (held !== null || claims.size < 2) return held;
+    const former = claims.get(this) ?? null;
+    claims.delete(this);
+    return former;
+  };
   expectFound([1], (seed) => runBurst(seed, CONTROL_SIZES).violations, /hold shard \d+ at once/);
 });

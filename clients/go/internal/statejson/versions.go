@@ -56,7 +56,7 @@ func (v Versions) Upgrade(stored string) (string, error) {
 	}
 	migrated, err := v.migrate(text, version)
 	if err != nil {
-		return "", fmt.Errorf("cannot be migrated from version %d to %d (%v): correct Migrate, or put the state with its __hedgerow_version", version, v.Current, err)
+		return "", fmt.Errorf("cannot be migrated from version %d to %d (%v): correct Migrate, or put the state with its %s", version, v.Current, err, versionField)
 	}
 	return migrated, nil
 }

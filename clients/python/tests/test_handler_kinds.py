@@ -28,7 +28,7 @@ def set_alarm(state: State, data: bytes, step: hedgerow.Step) -> None:
         step.set_alarm(0)
 
 
-@pytest.mark.parametrize("threads", [1, 8])
+@pytest.mark.parametrize("threads", [2, 8])
 def test_handlers_of_keys_use_all_threads_and_each_gets_its_broadcast_handled(server: Node, threads: int) -> None:
     all_run = threading.Barrier(threads)
 
@@ -41,6 +41,19 @@ def test_handlers_of_keys_use_all_threads_and_each_gets_its_broadcast_handled(se
         ThreadPoolExecutor(threads) as senders,
     ):
         assert list(senders.map(lambda key: node.send_to_owner(str(key), "x"), range(threads))) == [b"x"] * threads
+
+
+def test_with_one_thread_handlers_of_different_kinds_never_overlap(server: Node) -> None:
+    broadcasts: list[bytes] = []
+
+    def on_key(data: bytes, owned: hedgerow.KeyMessage) -> str:
+        owned.node.broadcast(data, timeout=0.5)
+        return str(len(broadcasts))
+
+    with attach(
+        server.address, on_key=on_key, on_broadcast=lambda data, _: broadcasts.append(data), max_handler_threads=1
+    ) as node:
+        assert node.send_to_owner("a", "x") == b"0"
 
 
 def test_blocked_alarms_stop_no_message_or_other_prefix_and_cost_a_waiting_alarm_no_attempt(

@@ -84,8 +84,8 @@ def attach(
             nothing. A refusal is logged, and the process tries again.
         max_handler_threads: Further handlers wait while so many run. A message then fails shortly before its timeout,
             and an alarm is postponed at no cost of an attempt. But each function, such as `on_broadcast` or a prefix's
-            `on_alarm`, may always use a quarter as many threads, rounded up. So none stops another, and 1 does not
-            replace a lock. Tasks have their own threads.
+            `on_alarm`, may always use a quarter as many threads, rounded up. So none stops another. Only with 1 do all
+            handlers run in turn. Tasks have their own threads.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))

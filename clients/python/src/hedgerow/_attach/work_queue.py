@@ -19,7 +19,8 @@ class WorkQueue:
 
     def __init__(self, limit: float) -> None:
         self._limit = limit
-        self._reserve = limit * _RESERVED_SHARE
+        self._reserve = 0 if limit == 1 else limit * _RESERVED_SHARE
+        """Programs use a limit of 1 in place of a lock."""
         self._waiting: dict[str, OrderedDict[Work, int]] = {}
         """The work of each kind, with numbers in the order of arrival."""
         self._numbers = itertools.count()

@@ -1,8 +1,15 @@
-// `bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json] [--picture FILE]`.
+// `bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--against CONTENDER] [--rounds 3] [--seconds 2] [--warm-up SECONDS] [--keep-servers] [--json] [--picture FILE]`.
 // Without a name, lists all benchmarks. A case runs if its title contains each TEXT, or one of its alternatives: `put|get`.
+// `--against` measures only Hedgerow and that contender. `--warm-up` shortens each warm-up to at most that time.
 import { parseArgs } from "node:util";
-import { type Benchmark, type Case, type CaseResult, runCase } from "./harness/harness.ts";
-import { machine, machineLine, table } from "./harness/report.ts";
+import {
+  type Benchmark,
+  type Case,
+  type CaseResult,
+  runCase,
+  type Verdict,
+} from "./harness/harness.ts";
+import { machine, machineLine, table, verdictLine } from "./harness/report.ts";
 
 type Benchmarks = Readonly<Record<string, () => Promise<{ benchmark: Benchmark }>>>;
 
@@ -67,7 +74,7 @@ const STORES: Readonly<Record<string, Benchmarks>> = {
 
 async function list(): Promise<void> {
   console.log(
-    "bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json] [--picture FILE]\n",
+    "bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--against CONTENDER] [--rounds 3] [--seconds 2] [--warm-up SECONDS] [--keep-servers] [--json] [--picture FILE]\n",
   );
   for (const [name, load] of Object.entries(BENCHMARKS)) {
     const others = ["postgres", "spanner"].filter((store) =>
@@ -98,8 +105,12 @@ function chosen(names: readonly string[], store: string): [string, Benchmarks[st
 function chosenCases(
   { cases }: Benchmark,
   texts: readonly string[],
-  optional: readonly string[],
+  added: readonly string[],
+  against: string | undefined,
 ): Case[] {
+  if (against !== undefined && added.length > 0)
+    throw new Error("--against measures one other contender: omit --with");
+  const optional = against === undefined ? added : [against];
   const wanted = cases.filter(({ title }) =>
     texts.every((text) => text.split("|").some((part) => title.includes(part))),
   );
@@ -108,21 +119,33 @@ function chosenCases(
     throw new Error(`--case ${texts.join(" --case ")}: there are ${titles}`);
   }
   const offered = wanted.flatMap(({ contenders }) =>
-    contenders.filter(({ isOptional }) => isOptional),
+    contenders.filter(({ isOptional }, i) => (against === undefined ? isOptional : i > 0)),
   );
   const names = new Set(offered.map(({ name }) => name));
   const unknown = optional.find((name) => !names.has(name));
   if (unknown !== undefined) {
     throw new Error(
-      `--with ${unknown}: there are ${[...names].join(", ") || "no optional contenders"}`,
+      `${unknown === against ? "--against" : "--with"} ${unknown}: there are ${[...names].join(", ") || "no optional contenders"}`,
     );
   }
+  if (against !== undefined) return casesAgainst(wanted, against);
   return wanted.map((subject) => ({
     ...subject,
     contenders: subject.contenders.filter(
       ({ name, isOptional }) => !isOptional || optional.includes(name),
     ),
   }));
+}
+
+/** Returns the cases that offer the contender, each with only its first contender and that one. */
+function casesAgainst(cases: readonly Case[], other: string): Case[] {
+  const pairs = cases.map((subject) => ({
+    ...subject,
+    baseline: other,
+    targets: [],
+    contenders: subject.contenders.filter(({ name }, i) => i === 0 || name === other),
+  }));
+  return pairs.filter(({ contenders }) => contenders.length > 1);
 }
 
 function positive(text: string, flag: string): number {
@@ -147,6 +170,9 @@ async function main(): Promise<void> {
       with: { type: "string", multiple: true, default: [] },
       rounds: { type: "string", default: "3" },
       seconds: { type: "string", default: "2" },
+      against: { type: "string" },
+      "warm-up": { type: "string", default: "Infinity" },
+      "keep-servers": { type: "boolean", default: false },
       json: { type: "boolean", default: false },
       picture: { type: "string" },
     },
@@ -158,23 +184,34 @@ async function main(): Promise<void> {
     rounds: Math.ceil(positive(flags.rounds, "rounds")),
     seconds: positive(flags.seconds, "seconds"),
   };
+  const maxWarmUpSeconds = positive(flags["warm-up"], "warm-up");
   const print = (text: string) => {
     if (!flags.json) console.log(text);
   };
   print(machineLine(machine(), options));
-  const results: { name: string; cases: CaseResult[] }[] = [];
+  const results: { name: string; cases: CaseResult[]; targets: Verdict[] }[] = [];
   for (const [name, load] of benchmarks) {
     const { benchmark } = await load();
+    if (flags["keep-servers"] && !benchmark.mayKeepServers)
+      throw new Error(`--keep-servers: ${name} needs new servers for each case: omit the flag`);
+    await using keptServers = new AsyncDisposableStack();
+    const caseOptions = {
+      ...options,
+      maxWarmUpSeconds,
+      ...(flags["keep-servers"] && { keptServers }),
+    };
     print(`\n${name}: ${benchmark.summary}`);
     const cases: CaseResult[] = [];
-    for (const subject of chosenCases(benchmark, flags.case, flags.with)) {
-      const result = await runCase(subject, options);
+    for (const subject of chosenCases(benchmark, flags.case, flags.with, flags.against)) {
+      const result = await runCase(subject, caseOptions);
       cases.push(result);
       print(`\n${table(result)}`);
     }
-    results.push({ name, cases });
+    const targets = benchmark.judge?.(cases) ?? [];
+    results.push({ name, cases, targets });
     const overview = benchmark.overview?.(cases);
     if (overview) print(`\n${overview}`);
+    for (const target of targets) print(`\n${verdictLine(target)}`);
     if (flags.picture !== undefined && benchmark.picture !== undefined) {
       await Bun.write(flags.picture, benchmark.picture(cases));
     }

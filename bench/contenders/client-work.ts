@@ -27,6 +27,8 @@ export interface Job {
   readonly work: WorkName;
   readonly callers: number;
   readonly watchers: number;
+  /** The start of the job's keys and locks. Default "name/". */
+  readonly prefix?: string;
 }
 
 export interface Stored {
@@ -87,9 +89,11 @@ const FIRST_VALUE = "v".repeat(64);
 
 const valueAt = (n: number): string => String(n).padStart(64, "v");
 
+const prefixOf = (job: Job): string => job.prefix ?? "name/";
+
 /** One of `count` names, which no other caller uses. */
 const ownName = (job: Job, count: number, caller: number, n: number): string =>
-  `name/${(n * job.callers + caller) % count}`;
+  `${prefixOf(job)}${(n * job.callers + caller) % count}`;
 
 export function check(isSo: boolean, problem: string): asserts isSo {
   if (!isSo) throw new Error(`the work was not done: ${problem}`);
@@ -138,7 +142,7 @@ async function watchWork(job: Job, client: Client, watcherClient: Connect): Prom
     let next = 0;
     await (
       await watcherClient()
-    ).watch("name/", (value) => {
+    ).watch(prefixOf(job), (value) => {
       check(value === valueAt(next++), "a watcher got a wrong value");
       if (--missing === 0) onAll();
     });
@@ -184,15 +188,15 @@ type PrepareWork = (job: Job, client: Client, other: Client, connect: Connect) =
 
 const WORKS: Record<WorkName, PrepareWork> = {
   async put(job, client, other) {
-    await fill(KEYS, (i) => client.put(`name/${i}`, FIRST_VALUE));
+    await fill(KEYS, (i) => client.put(`${prefixOf(job)}${i}`, FIRST_VALUE));
     return putWork(job, client, other);
   },
   async get(job, client) {
-    await fill(KEYS, (i) => client.put(`name/${i}`, valueAt(i)));
+    await fill(KEYS, (i) => client.put(`${prefixOf(job)}${i}`, valueAt(i)));
     return {
       call(caller, n) {
         const i = (n * job.callers + caller) % KEYS;
-        return read(client, `name/${i}`, i);
+        return read(client, `${prefixOf(job)}${i}`, i);
       },
     };
   },
@@ -207,10 +211,10 @@ const WORKS: Record<WorkName, PrepareWork> = {
     },
   }),
   async transaction(job, client, other) {
-    await fill(2 * job.callers, (i) => client.put(`name/${i}`, valueAt(0)));
+    await fill(2 * job.callers, (i) => client.put(`${prefixOf(job)}${i}`, valueAt(0)));
     const readBoth = async (by: Client, caller: number, n: number): Promise<[Stored, Stored]> => [
-      await read(by, `name/${2 * caller}`, n),
-      await read(by, `name/${2 * caller + 1}`, n),
+      await read(by, `${prefixOf(job)}${2 * caller}`, n),
+      await read(by, `${prefixOf(job)}${2 * caller + 1}`, n),
     ];
     return {
       call: async (caller, n) =>
@@ -220,7 +224,7 @@ const WORKS: Record<WorkName, PrepareWork> = {
   },
   "new lock": async (job, client, other) => lockWork(job, client, other, Infinity),
   async "used lock"(job, client, other) {
-    await fill(USED_NAMES, async (i) => (await client.lock(`name/${i}`))());
+    await fill(USED_NAMES, async (i) => (await client.lock(`${prefixOf(job)}${i}`))());
     return lockWork(job, client, other, USED_NAMES);
   },
   watch: (job, client) => watchWork(job, client, async () => client),
@@ -255,7 +259,7 @@ const WORKS: Record<WorkName, PrepareWork> = {
       ...lockWork(job, client, other, Infinity),
       async beside() {
         // A failure is an unhandled rejection, which ends the driver.
-        void waitForHolder(client, other, `held/${waits++}`);
+        void waitForHolder(client, other, `held/${prefixOf(job)}${waits++}`);
       },
     };
   },

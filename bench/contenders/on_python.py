@@ -42,6 +42,7 @@ class Job:
     work: str
     callers: int
     watchers: int
+    prefix: str = "name/"
 
     @property
     def options(self) -> dict[str, Any]:
@@ -50,7 +51,7 @@ class Job:
 
     def own_name(self, count: int, caller: int, n: int) -> str:
         """Returns one of `count` names, which no other caller uses."""
-        return f"name/{(n * self.callers + caller) % count}"
+        return f"{self.prefix}{(n * self.callers + caller) % count}"
 
 
 @dataclass(frozen=True)
@@ -186,7 +187,7 @@ async def fill(client: Client, count: int, write: Callable[[int], Awaitable[obje
 
 
 async def put_work(job: Job, client: Client, other: Client) -> Work:
-    await fill(client, KEYS, lambda i: client.put(f"name/{i}", FIRST_VALUE))
+    await fill(client, KEYS, lambda i: client.put(f"{job.prefix}{i}", FIRST_VALUE))
     return Work(
         lambda caller, n: client.put(job.own_name(KEYS, caller, n), value_at(n)),
         lambda caller, n: read(other, job.own_name(KEYS, caller, n), n),
@@ -196,9 +197,9 @@ async def put_work(job: Job, client: Client, other: Client) -> Work:
 async def get_work(job: Job, client: Client, other: Client) -> Work:
     def call(caller: int, n: int) -> Awaitable[object]:
         i = (n * job.callers + caller) % KEYS
-        return read(client, f"name/{i}", i)
+        return read(client, f"{job.prefix}{i}", i)
 
-    await fill(client, KEYS, lambda i: client.put(f"name/{i}", value_at(i)))
+    await fill(client, KEYS, lambda i: client.put(f"{job.prefix}{i}", value_at(i)))
     return Work(call)
 
 
@@ -213,12 +214,13 @@ async def new_key_work(job: Job, client: Client, other: Client) -> Work:
 
 async def transaction_work(job: Job, client: Client, other: Client) -> Work:
     async def read_both(by: Client, caller: int, n: int) -> dict[str, str]:
-        return {key: (await read(by, key, n)).version for key in (f"name/{2 * caller}", f"name/{2 * caller + 1}")}
+        keys = (f"{job.prefix}{2 * caller}", f"{job.prefix}{2 * caller + 1}")
+        return {key: (await read(by, key, n)).version for key in keys}
 
     async def call(caller: int, n: int) -> None:
         await client.transact(await read_both(client, caller, n), value_at(n + 1))
 
-    await fill(client, 2 * job.callers, lambda i: client.put(f"name/{i}", value_at(0)))
+    await fill(client, 2 * job.callers, lambda i: client.put(f"{job.prefix}{i}", value_at(0)))
     return Work(call, lambda caller, n: read_both(other, caller, n + 1))
 
 
@@ -235,7 +237,7 @@ async def lock_work(job: Job, client: Client, other: Client) -> Work:
         await release()
 
     if names == USED_NAMES:
-        await fill(client, names, lambda i: lock_and_release(f"name/{i}"))
+        await fill(client, names, lambda i: lock_and_release(f"{job.prefix}{i}"))
     return Work(lambda caller, n: lock_and_release(job.own_name(names, caller, n)), verify)
 
 
@@ -251,7 +253,7 @@ async def watch_work(job: Job, client: Client, other: Client) -> Work:
 
     async def watch() -> None:
         n, has_begun = 0, False
-        async for batch in client.cluster.watch_prefix("name/"):
+        async for batch in client.cluster.watch_prefix(job.prefix):
             if not has_begun:
                 has_begun = True
                 count_delivery()
@@ -313,7 +315,7 @@ async def beside_waits_work(job: Job, client: Client, other: Client) -> Work:
         for wait in waits:
             if wait.done():
                 wait.result()  # raises if the wait has failed
-        waits.append(client.start(wait_for_holder(client, other, f"held/{len(waits)}")))
+        waits.append(client.start(wait_for_holder(client, other, f"held/{job.prefix}{len(waits)}")))
 
     return replace(await lock_work(job, client, other), beside=beside)
 

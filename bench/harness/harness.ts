@@ -17,7 +17,7 @@ export interface Contender {
   /** Whether it runs only if `--with` names it. */
   readonly isOptional?: boolean;
   /** Throws NotHere if this machine lacks a requirement. */
-  start(): Promise<Running>;
+  start(keptServers?: AsyncDisposableStack): Promise<Running>;
 }
 
 export interface Running extends AsyncDisposable {
@@ -51,8 +51,12 @@ export interface Case {
 export interface Benchmark {
   readonly summary: string;
   readonly cases: readonly Case[];
+  /** Whether its contenders can keep their servers from case to case. */
+  readonly mayKeepServers?: boolean;
   /** Returns one table of all measured cases, which is printed last. Null if no case belongs in it. */
   overview?(results: readonly CaseResult[]): string | null;
+  /** Judges the targets that span all measured cases. They are printed last. */
+  judge?(results: readonly CaseResult[]): Verdict[];
   /** Returns the SVG that `--picture` writes. Throws if the results have nothing to draw. */
   picture?(results: readonly CaseResult[]): string;
 }
@@ -92,6 +96,10 @@ export interface RunOptions {
   readonly rounds: number;
   /** Duration of each contender's part of a round. */
   readonly seconds: number;
+  /** Maximum seconds of a case's warm-up. Default: no limit. */
+  readonly maxWarmUpSeconds?: number;
+  /** If given, a contender may keep its servers for later cases. This stack stops them. */
+  readonly keptServers?: AsyncDisposableStack;
 }
 
 interface Entry {
@@ -105,7 +113,7 @@ interface Entry {
 export async function runCase(subject: Case, options: RunOptions): Promise<CaseResult> {
   await using stack = new AsyncDisposableStack();
   const start = async (contender: Contender): Promise<Entry> => {
-    const running = await startOrReason(contender);
+    const running = await startOrReason(contender, options);
     if (typeof running !== "string") stack.use(running);
     return { contender, running, samples: [] };
   };
@@ -116,7 +124,10 @@ export async function runCase(subject: Case, options: RunOptions): Promise<CaseR
   }
   await Promise.allSettled(starts); // after a failure, the stack must still get the other contenders
   const entries = await Promise.all(starts);
-  const warmUpSeconds = subject.warmUpSeconds ?? 0.5;
+  const warmUpSeconds = Math.min(
+    subject.warmUpSeconds ?? 0.5,
+    options.maxWarmUpSeconds ?? Infinity,
+  );
   for (let round = warmUpSeconds > 0 ? -1 : 0; round < options.rounds; round++) {
     for (const { running, samples } of entries) {
       if (typeof running === "string") continue;
@@ -143,9 +154,12 @@ export async function runCase(subject: Case, options: RunOptions): Promise<CaseR
   return { title, metrics, ...(baseline === undefined ? {} : { baseline }), rows, targets };
 }
 
-async function startOrReason(contender: Contender): Promise<Running | string> {
+async function startOrReason(
+  contender: Contender,
+  { keptServers }: RunOptions,
+): Promise<Running | string> {
   try {
-    return await contender.start();
+    return await contender.start(keptServers);
   } catch (error) {
     if (error instanceof NotHere) return error.message;
     throw error;

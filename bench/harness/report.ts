@@ -70,7 +70,7 @@ function show(value: number, { digits }: Metric): string {
   });
 }
 
-function verdictLine({ text, figure, met }: Verdict): string {
+export function verdictLine({ text, figure, met }: Verdict): string {
   if (figure === null) return `  target  ${text}: not measured`;
   return `  target  ${text}: ${figure.toFixed(2)}, ${met ? "met" : "MISSED"}`;
 }

@@ -1,4 +1,4 @@
-import type { Row, Target } from "./harness.ts";
+import type { CaseResult, Row, Target, Verdict } from "./harness.ts";
 
 function median(rows: readonly Row[], name: string, key: string): number | undefined {
   return rows.find((row) => row.name === name)?.spread[key]?.median;
@@ -90,4 +90,20 @@ export function alwaysAtMost(ours: string, bound: number, key: string): Target {
     (rows) => rows.find((row) => row.name === ours)?.spread[key]?.max,
     (figure) => figure <= bound,
   );
+}
+
+/** The geometric mean of Hedgerow's ratios to the other is at least `share`. Empty if no case has measured both. */
+export function meanAtLeastOf(
+  results: readonly CaseResult[],
+  ours: string,
+  share: number,
+  other: string,
+): Verdict[] {
+  const logs = results.flatMap(
+    ({ rows }) => compared(rows, ours, other, "perSecond", (a, b) => Math.log(a / b)) ?? [],
+  );
+  if (logs.length === 0) return [];
+  const figure = Math.exp(logs.reduce((sum, log) => sum + log) / logs.length);
+  const text = `${ours}: at least ${share} of ${other}, as the geometric mean of ${logs.length} cases`;
+  return [{ text, figure, met: figure >= share }];
 }

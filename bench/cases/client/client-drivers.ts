@@ -104,11 +104,14 @@ export function goProgram(subfolder: string, moduleFolder = "on-go"): BuildDrive
   });
 }
 
+/** Contenders start together, and two installations would disturb each other. */
+const installPython = cached(() => installPythonClient());
+
 export function pythonProgram(file: string, style: PythonStyle): BuildDriver {
   return cached(async (root) => {
     requireProgram("python3", "python3-venv");
     const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
-    return ["env", sources, await installPythonClient(), join(CONTENDERS, file), style];
+    return ["env", sources, await installPython(repository), join(CONTENDERS, file), style];
   });
 }
 

@@ -19,12 +19,17 @@
 // batches. Python's threads switch about three times a call. Python has no peer from etcd, and measures `watch` and `hand-over`
 // only with asyncio.
 //
-// `--with 91c23cb3` adds that release's nodes and client, built from git. `--with generated` adds the generated client, which
-// sends no id and no timeout. Node runs the built client, so run `bun run generate typescript` after a change.
+// `--with dd91c41b` or `91c23cb3` adds that release's nodes and client, built from git. `--with generated` adds the generated
+// client, which sends no id and no timeout. With `--keep-servers` each version has one cluster for all cases of throughput, and
+// each driver its own names. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";
-import type { Subprocess } from "bun";
-import { RELEASE_91C23CB3 } from "../../../test/kit/released.ts";
-import { leaderOf, startMembers, type StartStore } from "./client-cluster.ts";
+import {
+  RELEASE_91C23CB3,
+  RELEASE_DD91C41B,
+  RELEASES_WITH_BATCHES,
+  type Release,
+} from "../../../test/kit/released.ts";
+import type { StartStore } from "./client-cluster.ts";
 import {
   type BuildDriver,
   buildBinary,
@@ -33,9 +38,9 @@ import {
   buildNodeDriver,
   buildRelease,
   pythonDriver,
-  startDriver,
 } from "./client-drivers.ts";
 import { type ClientFigure, figuresTable } from "./client-figures.ts";
+import { type NewMembers, startAtFollower } from "./client-follower.ts";
 import { clientPicture } from "./client-picture.ts";
 import { topicCases } from "./client-topics.ts";
 import type { Job, WorkName } from "../../contenders/client-work.ts";
@@ -52,8 +57,8 @@ import type {
   Target,
 } from "../../harness/harness.ts";
 import { THROUGHPUT } from "../../harness/pair.ts";
-import { peakMemoryMb, removeFolder, repository, scratchFolder } from "../../harness/processes.ts";
-import { atLeastOf, atMostTimes } from "../../harness/targets.ts";
+import { removeFolder, repository, scratchFolder } from "../../harness/processes.ts";
+import { atLeastOf, atMostTimes, meanAtLeastOf } from "../../harness/targets.ts";
 
 type Load = Pick<Job, "work" | "callers" | "watchers">;
 
@@ -216,78 +221,73 @@ function baselineOf({ ofEtcd }: Language, { work }: Load): string {
   return ofEtcd ? ETCD : RELEASED;
 }
 
-/** Starts three new members, and a driver that calls a follower. */
-async function startAtFollower(
-  command: readonly string[],
-  job: Omit<Job, "url">,
-  newMembers: (stack: AsyncDisposableStack) => Promise<Member[]>,
-): Promise<Running> {
-  await using stack = new AsyncDisposableStack();
-  const members = await newMembers(stack);
-  const { processes, leader } = await startMembers(members, stack);
-  const follower = leader === 0 ? 1 : 0;
-  const { url } = members[follower] as Member;
-  const driver = stack.use(await startDriver(command, { ...job, url }));
-  const running = stack.move();
-  return {
-    async measure(seconds) {
-      const sample = await driver.measure(seconds);
-      const followerMb = await peakMemoryMb(processes[follower] as Subprocess);
-      if ((await leaderOf(members)) === leader) return { ...sample, followerMb };
-      throw new Error(`the leader of ${job.client} changed: repeat the run on an idle machine`);
-    },
-    [Symbol.asyncDispose]: () => running.disposeAsync(),
-  };
-}
-
-function contendersOf(language: Language, load: Load, startStore: StartStore): Contender[] {
-  const startOurs = async (changes: Partial<Job>): Promise<Running> =>
-    startAtFollower(
-      await language.build(repository),
-      { ...load, client: "hedgerow", ...changes },
-      async (stack) => hedgerowMembers(await startStore(stack), await buildBinary(repository)),
-    );
-  const startReleased = async (): Promise<Running> => {
-    const root = await buildRelease(RELEASE_91C23CB3);
-    return startAtFollower(
-      await language.build(root),
-      { ...load, client: "hedgerow" },
-      async (stack) => hedgerowMembers(await startStore(stack), join(root, "dist/hedgerow")),
-    );
-  };
-  const startEtcd = async (): Promise<Running> => {
-    const program = await buildEtcd(repository);
-    return startAtFollower(
-      await language.build(repository),
-      { ...load, client: "etcd" },
-      async (stack) => etcdMembers(stack.adopt(await scratchFolder(), removeFolder), program),
-    );
-  };
-  const contenders: Contender[] = [{ name: OURS, role: "ours", start: () => startOurs({}) }];
-  if (MIXED_CALLS.includes(load.work)) {
-    const start = (): Promise<Running> => startOurs({ client: "unshared" });
-    return [...contenders, { name: UNSHARED, role: "peer", start }];
-  }
+function contendersOf(language: Language, load: Load, clusters: Clusters): Contender[] {
+  /** Paced work measures nodes that have not compiled their code yet, so it gets new ones. */
+  const starter =
+    (members: NewMembers, rootOf: () => Promise<string>, changes: Partial<Job> = {}) =>
+    async (keptServers?: AsyncDisposableStack): Promise<Running> =>
+      startAtFollower(
+        await language.build(await rootOf()),
+        { ...load, client: "hedgerow", ...changes },
+        members,
+        isPaced(load.work) ? undefined : keptServers,
+      );
+  const today = async (): Promise<string> => repository;
+  const ours = (changes?: Partial<Job>) => starter(clusters.ours, today, changes);
+  const contenders: Contender[] = [{ name: OURS, role: "ours", start: ours() }];
   if (load.callers === 640) {
-    contenders.push({ name: OURS_WITH_64, role: "ours", start: () => startOurs({ callers: 64 }) });
+    contenders.push({ name: OURS_WITH_64, role: "ours", start: ours({ callers: 64 }) });
   }
-  if (language.ofEtcd) contenders.push({ name: ETCD, role: "peer", start: startEtcd });
-  contenders.push({ name: RELEASED, role: "peer", isOptional: true, start: startReleased });
+  if (MIXED_CALLS.includes(load.work)) {
+    contenders.push({ name: UNSHARED, role: "peer", start: ours({ client: "unshared" }) });
+  } else if (language.ofEtcd) {
+    const start = starter(newEtcdMembers, today, { client: "etcd" });
+    const built = () => buildEtcd(repository);
+    contenders.push({ name: ETCD, role: "peer", start: (kept) => built().then(() => start(kept)) });
+  }
+  for (const [release, members] of clusters.released) {
+    const start = starter(members, () => buildRelease(release));
+    contenders.push({ name: release.name, role: "peer", isOptional: true, start });
+  }
   if (load.work === "put") {
-    const start = (): Promise<Running> => startOurs({ client: "generated" });
+    const start = ours({ client: "generated" });
     contenders.push({ name: GENERATED, role: "peer", isOptional: true, start });
   }
   return contenders;
 }
 
+async function newEtcdMembers(stack: AsyncDisposableStack): Promise<Member[]> {
+  return etcdMembers(stack.adopt(await scratchFolder(), removeFolder), await buildEtcd(repository));
+}
+
+interface Clusters {
+  readonly ours: NewMembers;
+  readonly released: readonly (readonly [Release, NewMembers])[];
+}
+
+function clustersOn(startStore: StartStore): Clusters {
+  const membersOf =
+    (build: () => Promise<string>): NewMembers =>
+    async (stack) =>
+      hedgerowMembers(await startStore(stack), await build());
+  return {
+    ours: membersOf(() => buildBinary(repository)),
+    released: RELEASES_WITH_BATCHES.map((release) => [
+      release,
+      membersOf(async () => join(await buildRelease(release), "dist/hedgerow")),
+    ]),
+  };
+}
+
 export function clientBenchmark(store: string, startStore: StartStore): Benchmark {
+  const clusters = clustersOn(startStore);
   const caseOf = (language: Language, load: Load): Case => ({
     title: caseTitle(language, load),
     metrics: [...THROUGHPUT.slice(isPaced(load.work) ? 1 : 0), CPU, ...MEMORY],
     warmUpSeconds: SELDOM_CALLS.includes(load.work) ? 0 : language.warmUpSeconds,
     startsTogether: true,
     baseline: baselineOf(language, load),
-    contenders: contendersOf(language, load, startStore),
+    contenders: contendersOf(language, load, clusters),
     targets: targetsOf(language, load),
   });
   return {
@@ -296,6 +296,8 @@ export function clientBenchmark(store: string, startStore: StartStore): Benchmar
       ...LANGUAGES.flatMap((language) => language.loads.map((load) => caseOf(language, load))),
       ...topicCases(startStore),
     ],
+    mayKeepServers: true,
+    judge: (results) => meanAtLeastOf(results, OURS, 0.95, RELEASE_DD91C41B.name),
     overview(results) {
       const figures = figuresOf(results);
       return figures.length === 0 ? null : figuresTable(figures);

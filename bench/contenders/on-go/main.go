@@ -12,8 +12,8 @@ import (
 )
 
 type job struct {
-	Client, URL, Work string
-	Callers, Watchers int
+	Client, URL, Work, Prefix string
+	Callers, Watchers         int
 }
 
 // measure runs one round in a closed loop, and verifies it. counts has each caller's number of calls so far.
@@ -84,8 +84,9 @@ func must[T any](value T, err error) T {
 }
 
 func main() {
-	var j job
+	j := job{Prefix: prefix}
 	exitOn(json.Unmarshal([]byte(os.Args[1]), &j))
+	prefix = j.Prefix
 	connect := clients[j.Client]
 	w, counts := works[j.Work](j, connect(j.URL), connect(j.URL)), make([]int, j.Callers)
 	samples := json.NewEncoder(os.Stdout)

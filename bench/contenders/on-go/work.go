@@ -34,7 +34,10 @@ func valueAt(n int) string {
 	return padding[len(digits):] + digits
 }
 
-func nameAt(i int) string { return "name/" + strconv.Itoa(i) }
+// prefix is the start of the job's keys and locks.
+var prefix = "name/"
+
+func nameAt(i int) string { return prefix + strconv.Itoa(i) }
 
 // ownName returns one of count names, which no other caller uses.
 func (j job) ownName(count, caller, n int) string { return nameAt((n*j.Callers + caller) % count) }
@@ -98,7 +101,7 @@ func watchWork(j job, c client, watcherClient func() client) work {
 	var missing sync.WaitGroup
 	inParallel(j.Watchers, func(int) {
 		next := 0
-		watcherClient().watch("name/", func(value string) {
+		watcherClient().watch(prefix, func(value string) {
 			check(value == valueAt(next), "a watcher got a wrong value")
 			next++
 			missing.Done()
@@ -196,7 +199,7 @@ var works = map[string]func(j job, c, other client) work{
 		w, waits := lockWork(j, c, other, newNames), 0
 		w.beside = func() {
 			waits++
-			go waitForHolder(c, other, "held/"+strconv.Itoa(waits))
+			go waitForHolder(c, other, "held/"+prefix+strconv.Itoa(waits))
 		}
 		return w
 	},

@@ -3,7 +3,12 @@ import { type Contender, NotHere, runCase } from "../../../bench/harness/harness
 import { Histogram } from "../../../bench/harness/histogram.ts";
 import { closedLoop } from "../../../bench/harness/load.ts";
 import { table } from "../../../bench/harness/report.ts";
-import { alwaysAtMost, atLeastOf, atMostAbove } from "../../../bench/harness/targets.ts";
+import {
+  alwaysAtMost,
+  atLeastOf,
+  atMostAbove,
+  meanAtLeastOf,
+} from "../../../bench/harness/targets.ts";
 
 /** A contender that returns these values in turn, and adds its name to `asked` at each measurement. */
 function scripted(name: string, role: Contender["role"], values: number[], asked: string[] = []) {
@@ -131,4 +136,20 @@ test("for a peak the table shows the maximum of all rounds", async () => {
   const contenders = [scripted("ours", "ours", [0, 50, 70, 60])];
   const subject = { title: "t", metrics: [...metrics, peak], contenders, targets: [] };
   expect(table(await runCase(subject, { rounds: 3, seconds: 1 }))).toMatch(/ 60 +50 +70 +70$/);
+});
+
+test("a target over all cases is the geometric mean of those that have measured both contenders", () => {
+  const caseOf = (rates: Record<string, number>) => {
+    const rows = Object.entries(rates).map(([name, median]) => {
+      const spread = { perSecond: { median, min: median, max: median } };
+      return { name, role: "peer" as const, samples: [], spread };
+    });
+    return { title: "", metrics: [], rows, targets: [] };
+  };
+  const alone = caseOf({ ours: 1 });
+  const results = [caseOf({ ours: 2, old: 1 }), caseOf({ ours: 1, old: 8 }), alone];
+  expect(meanAtLeastOf(results, "ours", 0.95, "old")).toEqual([
+    { text: expect.stringContaining("2 cases"), figure: expect.closeTo(0.5), met: false },
+  ]);
+  expect(meanAtLeastOf([alone], "ours", 0.95, "old")).toEqual([]);
 });

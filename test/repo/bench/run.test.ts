@@ -68,10 +68,16 @@ test("several --case select the cases that match all, and --with adds a contende
   expect(stdout).not.toMatch(/^91c23cb3 /m);
 });
 
+test("--against leaves Hedgerow and the named contender", async () => {
+  const cases = ["--case", "Go, put, 640 callers"];
+  const { stdout } = await bench("client", ...cases, "--against", "generated", "--keep-servers");
+  expect(stdout.match(/^\S.*?(?= +(ours|peer) +not measured)/gm)).toEqual(["ours", "generated"]);
+});
+
 test("an unknown optional contender is rejected, and the known ones are listed", async () => {
   expect(await bench("client", "--with", "redis")).toMatchObject({
     code: 1,
-    stderr: "--with redis: there are 91c23cb3, generated",
+    stderr: "--with redis: there are 91c23cb3, dd91c41b, generated",
   });
 });
 

@@ -13,6 +13,7 @@ const (
 	// The end of a wait gets a request of its own. The request before may time out on a silent connection.
 	lastWait = 7 * time.Second
 	// Delay after a failed request for a claim. That request has tried each node, so an outage gets no busy loop.
+	// It has a jitter, since the end of a leader fails the waits of all clients at once.
 	acquireRetryDelay = 500 * time.Millisecond
 )
 
@@ -76,7 +77,7 @@ func (c *Client) acquireWaiting(ctx context.Context, what string, request reques
 			return nil, failure
 		}
 		if failure.Code != errNotAcquired { // that request has only used up its wait
-			sleep(ctx, min(max(acquireRetryDelay, failure.RetryDelay), maxWait))
+			sleep(ctx, min(max(backoff(0, acquireRetryDelay, acquireRetryDelay), failure.RetryDelay), maxWait))
 		}
 	}
 	return nil, contextError(ctx, what, failures.last)

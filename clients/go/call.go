@@ -104,13 +104,18 @@ func attemptCall[Response any](
 	attemptCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	response, err := attempt(attemptCtx, endpoint)
+	return response, attemptError(ctx, attemptCtx, endpoint, p, timeout, err)
+}
+
+// attemptError converts the result of an attempt's request. ctx is that of the call.
+func attemptError(ctx, attemptCtx context.Context, endpoint *endpoint, p policy, timeout time.Duration, err error) error {
 	if err == errNotSent && ctx.Err() != context.Canceled {
 		err = queueTimeoutError(ctx, p.what)
 	}
 	if err == nil || err == errNotSent {
-		return response, err
+		return err
 	}
-	return response, replaceOlderConflict(endpoint.attemptFailure(attemptCtx, timeout, err), p.conditions, endpoint.url)
+	return replaceOlderConflict(endpoint.attemptFailure(attemptCtx, timeout, err), p.conditions, endpoint.url)
 }
 
 // queueTimeoutError is the error of an attempt whose time has ended in the client's queue. Its code says that nothing was

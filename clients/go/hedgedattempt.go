@@ -8,8 +8,12 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Maximum hedges of one attempt. Each adds to the load of a node that is only slow.
-const maxHedges = 3
+const (
+	// Maximum hedges of one attempt. Each adds to the load of a node that is only slow.
+	maxHedges = 3
+	// A hedge whose timer is this late waits as long again. The process was blocked, and may have the response unread.
+	lateHedgeTime = 250 * time.Millisecond
+)
 
 // mayHedge reports whether several requests of a call that is safe to repeat may be in flight. A second acquisition could
 // get a second grant, and renewals overlap by their own rules.
@@ -34,36 +38,64 @@ func hedgedAttempt[Response any](
 	if !hasHedge {
 		return attemptCall(ctx, endpoint, r.policy, timeout, attempt)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	// One context ends the attempt and its hedges, since almost no attempt gets one.
+	began := time.Now()
+	attemptCtx, cancel := context.WithDeadline(ctx, began.Add(timeout))
 	defer cancel()
 	race := &attemptRace[Response]{endOthers: cancel}
-	deadline := time.Now().Add(timeout)
 	race.hedges.Add(1)
 	timer := time.AfterFunc(delay, func() {
 		defer race.hedges.Done()
-		for sent := 0; sent < maxHedges && !hasEnded(ctx); sent++ {
-			r.hadUnknownOutcome = r.policy.writes
-			endpoint.reconnect()
-			race.start(func() (Response, error) { return attemptCall(ctx, endpoint, r.policy, time.Until(deadline), attempt) })
-			if delay, hasNext := r.hedgeDelay(time.Until(deadline)); !hasNext || !sleep(ctx, delay) {
-				return
-			}
-		}
+		race.sendHedges(attemptCtx, began.Add(delay), endpoint, r, attempt)
 	})
-	race.finish(attemptCall(ctx, endpoint, r.policy, timeout, attempt))
+	response, err := attempt(attemptCtx, endpoint)
+	race.finish(response, attemptError(ctx, attemptCtx, endpoint, r.policy, timeout, err), false)
 	if !timer.Stop() {
 		race.hedges.Wait()
+		r.client.hedgeLimit.record(race.hasHedgeWon)
 	}
 	return race.response, race.err
 }
 
 // attemptRace keeps the first outcome of an attempt and its hedges.
 type attemptRace[Response any] struct {
-	endOthers context.CancelFunc
-	hedges    sync.WaitGroup
-	once      sync.Once
-	response  Response
-	err       error
+	endOthers   context.CancelFunc
+	hedges      sync.WaitGroup
+	once        sync.Once
+	response    Response
+	err         error
+	hasHedgeWon bool
+}
+
+// sendHedges sends the first hedge at dueAt, and the others until ctx ends.
+func (r *attemptRace[Response]) sendHedges(
+	ctx context.Context, dueAt time.Time, to *endpoint, retries *retrier,
+	attempt func(context.Context, *endpoint) (Response, error),
+) {
+	deadline, _ := ctx.Deadline()
+	for due := 0; due < maxHedges && awaitHedge(ctx, dueAt); due++ {
+		if retries.client.hedgeLimit.admit() {
+			retries.hadUnknownOutcome = retries.policy.writes
+			to.reconnect()
+			r.start(func() (Response, error) { return attemptCall(ctx, to, retries.policy, time.Until(deadline), attempt) })
+		}
+		delay, hasNext := retries.hedgeDelay(time.Until(deadline))
+		if !hasNext {
+			return
+		}
+		dueAt = time.Now().Add(delay)
+	}
+}
+
+// awaitHedge waits until dueAt, and longer after a block of the process. It returns false if ctx ends first.
+func awaitHedge(ctx context.Context, dueAt time.Time) bool {
+	for sleep(ctx, time.Until(dueAt)) {
+		if time.Since(dueAt) <= lateHedgeTime {
+			return !hasEnded(ctx)
+		}
+		dueAt = time.Now().Add(lateHedgeTime)
+	}
+	return false
 }
 
 // start sends a hedge. After its transient failure the other requests go on.
@@ -71,13 +103,15 @@ func (r *attemptRace[Response]) start(send func() (Response, error)) {
 	r.hedges.Add(1)
 	go func() {
 		defer r.hedges.Done()
-		if response, err := send(); err == nil || (err != errNotSent && !asError(err).isTransient()) {
-			r.finish(response, err)
+		// A canceled hedge is no decision, and the attempt reports the end of their context.
+		response, err := send()
+		if err == nil || (err != errNotSent && !asError(err).isTransient() && asError(err).Code != ErrCanceled) {
+			r.finish(response, err, true)
 		}
 	}()
 }
 
-func (r *attemptRace[Response]) finish(response Response, err error) {
-	r.once.Do(func() { r.response, r.err = response, err })
+func (r *attemptRace[Response]) finish(response Response, err error, isHedge bool) {
+	r.once.Do(func() { r.response, r.err, r.hasHedgeWon = response, err, isHedge })
 	r.endOthers()
 }

@@ -30,6 +30,9 @@ type resumedStream[Response any] struct {
 	hasResponded bool
 	// Attempts since the last response that have failed, and that have ended with ErrUnauthenticated.
 	failures, refusals int
+	// Consecutive streams that have responded, and have broken within maxBackoff of openedAt.
+	breaks   int
+	openedAt time.Time
 }
 
 // follow passes each response to receive. A transient *Error of receive moves the stream to the next node, and any other
@@ -57,7 +60,7 @@ func (r *resumedStream[Response]) follow(ctx context.Context, receive func(*Resp
 func (r *resumedStream[Response]) next(ctx context.Context) (*Response, error) {
 	for {
 		if r.stream == nil {
-			r.endpoint, r.hasResponded = r.client.current.Load(), false
+			r.endpoint, r.hasResponded, r.openedAt = r.client.current.Load(), false, time.Now()
 			r.stream = r.open(ctx, r.endpoint)
 		}
 		response, err := r.stream.next()
@@ -119,7 +122,14 @@ func (r *resumedStream[Response]) endAttempt(ctx context.Context, reason error) 
 	if failure.Code == ErrUnavailable {
 		r.endpoint.reconnect() // another pod behind the address may reach the database
 	}
-	// A stream may respond at once and break right after, so there is always a pause.
+	// A stream may respond at once and break right after, so there is always a pause, and it grows.
+	if hasResponded {
+		if time.Since(r.openedAt) >= maxBackoff {
+			r.breaks = 0
+		}
+		failures = r.breaks
+		r.breaks++
+	}
 	if !sleep(ctx, min(max(initialBackoff, c.retryDelay(failures, failure)), c.timeout)) {
 		return contextError(ctx, r.what, failure)
 	}

@@ -11,6 +11,7 @@ import { singly } from "./cases/items.ts";
 import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
 import { MIRRORS } from "./cases/mirrors.ts";
 import { OBSERVERS } from "./cases/observers.ts";
+import { OVERLOAD } from "./cases/overload.ts";
 import { PAGES } from "./cases/pages.ts";
 import { PERMIT_OWNERS } from "./cases/permit-owners.ts";
 import { PUBLISHING } from "./cases/publishing.ts";
@@ -30,6 +31,7 @@ import { RunnerProcess } from "./runner-process.ts";
 
 const TABLE: Readonly<Record<string, readonly Case[]>> = {
   retries: RETRIES,
+  overload: OVERLOAD,
   deadlines: DEADLINES,
   "unknown outcomes": UNKNOWN_OUTCOMES,
   broadcasts: BROADCASTS,

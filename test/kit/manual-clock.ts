@@ -27,6 +27,12 @@ export class ManualClock implements Clock {
     this.#wallMs += ms;
   }
 
+  /** Like `pass`, but all timers run at its end, as in a process that was blocked. */
+  block(ms: number): void {
+    this.#now += ms;
+    this.pass(0);
+  }
+
   pass(ms: number): void {
     const until = this.#now + ms;
     for (;;) {

@@ -4586,7 +4586,8 @@ class GrantWait {
     return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
   }
   #pauseAfter(error) {
-    const pauseMs = Math.min(this.#leftMs(), Math.max(PAUSE_MS4, error.retryDelayMs ?? 0));
+    const jitteredMs = backoffMs(this.clients.runtime.random, 0, PAUSE_MS4, PAUSE_MS4);
+    const pauseMs = Math.min(this.#leftMs(), Math.max(jitteredMs, error.retryDelayMs ?? 0));
     if (!HedgerowError.is(error, "already_held", "canceled"))
       this.clients.onRetry(error);
     return sleep(this.#clock, pauseMs, this.options.signal);
@@ -5500,12 +5501,31 @@ class LogTime {
   }
 }
 
+// src/client/transport/hedge-limit.ts
+var LIMITED_MS = 1e4;
+var LIMITED_INTERVAL_MS = 1000;
+
+class HedgeLimit {
+  #limitedUntil = Number.NEGATIVE_INFINITY;
+  #sentAt = Number.NEGATIVE_INFINITY;
+  admit(now) {
+    if (now < this.#limitedUntil && now < this.#sentAt + LIMITED_INTERVAL_MS)
+      return false;
+    this.#sentAt = now;
+    return true;
+  }
+  record(now, hasHedgeWon) {
+    this.#limitedUntil = hasHedgeWon ? now : now + LIMITED_MS;
+  }
+}
+
 // src/client/transport/node-addresses.ts
 class NodeAddresses {
   urls;
   reconnect;
   #current = 0;
   byNode = new Map;
+  hedgeLimit = new HedgeLimit;
   #causes = new WeakSet;
   constructor(urls, reconnect = () => {}) {
     this.urls = urls;
@@ -5657,28 +5677,35 @@ import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
 
 // src/client/transport/hedged-attempt.ts
 var MAX_HEDGES = 3;
+var LATE_MS = 250;
 function hedgedAttempt(clock, attempt, hedging) {
   return new Promise((resolve, reject) => {
     let timer;
-    const succeed = (response) => {
+    let dueHedges = 0;
+    let hasEnded = false;
+    const end = (settle, value, hasHedgeWon) => {
       timer?.cancel();
-      resolve(response);
+      if (dueHedges > 0 && !hasEnded)
+        hedging.limit.record(clock.now(), hasHedgeWon);
+      hasEnded = true;
+      settle(value);
     };
-    const fail = (error) => {
-      timer?.cancel();
-      reject(error);
-    };
-    const planHedge = (earlier) => {
-      const delayMs = earlier < MAX_HEDGES ? hedging.delayMs() : null;
+    const planHedge = (delayMs) => {
       if (delayMs === null)
         return;
+      const lateAt = clock.now() + delayMs + LATE_MS;
       timer = clock.schedule(delayMs, () => {
-        hedging.send().then(succeed, (error) => hedging.isDecision(error) && fail(error));
-        planHedge(earlier + 1);
+        if (clock.now() > lateAt)
+          return planHedge(LATE_MS);
+        if (hedging.limit.admit(clock.now())) {
+          hedging.send().then((response) => end(resolve, response, true), (error) => hedging.isDecision(error) && end(reject, error, true));
+        }
+        if (++dueHedges < MAX_HEDGES)
+          planHedge(hedging.delayMs());
       });
     };
-    planHedge(0);
-    attempt.then(succeed, fail);
+    planHedge(hedging.delayMs());
+    attempt.then((response) => end(resolve, response, false), (error) => end(reject, error, false));
   });
 }
 
@@ -5847,6 +5874,7 @@ class Retrier {
         if (rules.ifSlow !== "hedge" || this.addresses.urls.length > 1)
           return await sent;
         return await hedgedAttempt(clock, sent, {
+          limit: this.addresses.hedgeLimit,
           delayMs: () => attempt < retries ? this.#hedgeDelayMs(operation, rules) : null,
           send: async () => {
             operation.check();
@@ -6069,7 +6097,7 @@ function unknownOutcomeError(cause) {
 
 // src/client/transport/sharing/call-queue.ts
 var MAX_IN_FLIGHT = 2;
-var LATE_MS = 20;
+var LATE_MS2 = 20;
 var AFTER_BATCH_MS = 20;
 var MAX_CALL_BYTES2 = 64 * 1024;
 var MAX_BATCH_CALLS = 256;
@@ -6143,7 +6171,7 @@ class CallQueue {
     const first = calls[0];
     const mayWait = first.options.acquisition?.mayWait === true;
     const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
-    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
+    const flight = { lateAt: now + LATE_MS2, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
     const onEnd = () => {
       if (calls.length > 1)
@@ -6484,21 +6512,25 @@ function isFromHandler(request) {
 }
 
 // src/client/transport/resumed-stream.ts
-var REOPEN_PAUSE_MS = 50;
+var REOPEN_PAUSE_MS = { first: 50, longest: 1000 };
 async function* resumedStream(calls, clock, watch, options) {
   const { method, request, failureIn, deadline, firstResponseMs, attemptError } = watch;
   let { isEstablished = false } = watch;
+  const { first, longest } = REOPEN_PAUSE_MS;
   let refusals = 0;
+  let breaks = 0;
   let url;
   for (;; ) {
     let opened = null;
     let pauseMs = 0;
+    let respondedAt = 0;
     try {
       const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
       const retries = isEstablished ? Infinity : undefined;
       const timeoutMs = isEstablished ? undefined : firstResponseMs;
       const rules = { retries, timeoutMs, url, attemptError };
       opened = await calls.watches.open(method, request(), call, rules);
+      respondedAt = clock.now();
       const { stream } = opened;
       options.onHeader?.(stream.header);
       options.onStream?.(stream);
@@ -6519,8 +6551,10 @@ async function* resumedStream(calls, clock, watch, options) {
       url = undefined;
       const error = opened ? calls.watches.handleFailure(opened, thrown) : HedgerowError.from(thrown);
       const isLikeRead = !isEstablished && firstResponseMs !== undefined;
+      if (opened !== null && clock.now() - respondedAt >= longest)
+        breaks = 0;
       if (opened !== null && mayRepeat(error, "read") && clock.now() < deadline)
-        pauseMs = REOPEN_PAUSE_MS;
+        pauseMs = Math.max(first, backoffMs(calls.runtime.random, breaks++, first, longest));
       else if (error.code === "unauthenticated" && !isLikeRead && refusals++ < MAX_REOPENINGS)
         pauseMs = REFUSED_PAUSE_MS;
       else

@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import { NEVER_MS } from "../../rpc/proxy-error.ts";
 import { sleep } from "../../runtime/operation.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import { backoffMs, type Clock } from "../../runtime/runtime.ts";
 import {
   errorAfterUnknownOutcome,
   isOutcomeUnknownToClient,
@@ -152,7 +152,9 @@ export class GrantWait {
 
   /** Reports a failure, and waits before the next call. Rejects when the signal aborts. */
   #pauseAfter(error: HedgerowError): Promise<void> {
-    const pauseMs = Math.min(this.#leftMs(), Math.max(PAUSE_MS, error.retryDelayMs ?? 0));
+    // The end of a leader fails the waits of all clients at once.
+    const jitteredMs = backoffMs(this.clients.runtime.random, 0, PAUSE_MS, PAUSE_MS);
+    const pauseMs = Math.min(this.#leftMs(), Math.max(jitteredMs, error.retryDelayMs ?? 0));
     if (!HedgerowError.is(error, "already_held", "canceled")) this.clients.onRetry(error);
     return sleep(this.#clock, pauseMs, this.options.signal);
   }

@@ -94,7 +94,7 @@ export class Calls {
   /** `shutdown` ends all calls and streams. */
   constructor(
     private readonly options: CheckedClientOptions,
-    private readonly runtime: Runtime,
+    readonly runtime: Runtime,
     private readonly shutdown?: AbortSignal,
     {
       addresses = new NodeAddresses(options.urls),

@@ -1,9 +1,13 @@
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { HedgeLimit } from "./hedge-limit.ts";
 
 /** Maximum hedges of one attempt. Each adds to the load of a node that is only slow. */
 const MAX_HEDGES = 3;
+/** A hedge whose timer is this many milliseconds late waits as long again. The process was blocked, and may have the response unread. */
+export const LATE_MS = 250;
 
 export interface Hedging<T> {
+  readonly limit: HedgeLimit;
   /** Milliseconds from now until the next hedge; null if no time is left for one. */
   delayMs(): number | null;
   /** Sends the attempt's request again, on a new connection. */
@@ -23,23 +27,32 @@ export function hedgedAttempt<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     let timer: Timer | undefined;
-    const succeed = (response: T) => {
+    let dueHedges = 0;
+    let hasEnded = false;
+    const end = <V>(settle: (value: V) => void, value: V, hasHedgeWon: boolean) => {
       timer?.cancel();
-      resolve(response);
+      if (dueHedges > 0 && !hasEnded) hedging.limit.record(clock.now(), hasHedgeWon);
+      hasEnded = true;
+      settle(value);
     };
-    const fail = (error: unknown) => {
-      timer?.cancel();
-      reject(error);
-    };
-    const planHedge = (earlier: number) => {
-      const delayMs = earlier < MAX_HEDGES ? hedging.delayMs() : null;
+    const planHedge = (delayMs: number | null) => {
       if (delayMs === null) return;
+      const lateAt = clock.now() + delayMs + LATE_MS;
       timer = clock.schedule(delayMs, () => {
-        hedging.send().then(succeed, (error) => hedging.isDecision(error) && fail(error));
-        planHedge(earlier + 1);
+        if (clock.now() > lateAt) return planHedge(LATE_MS);
+        if (hedging.limit.admit(clock.now())) {
+          hedging.send().then(
+            (response) => end(resolve, response, true),
+            (error) => hedging.isDecision(error) && end(reject, error, true),
+          );
+        }
+        if (++dueHedges < MAX_HEDGES) planHedge(hedging.delayMs());
       });
     };
-    planHedge(0);
-    attempt.then(succeed, fail);
+    planHedge(hedging.delayMs());
+    attempt.then(
+      (response) => end(resolve, response, false),
+      (error) => end(reject, error, false),
+    );
   });
 }

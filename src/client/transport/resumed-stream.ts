@@ -6,14 +6,17 @@ import type {
 } from "@bufbuild/protobuf";
 import { HedgerowError } from "../../errors.ts";
 import { sleep } from "../../runtime/operation.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import { backoffMs, type Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { mayRepeat } from "./retry-rules.ts";
 import type { OpenedWatch } from "./watch-opener.ts";
 import type { WatchCallOptions } from "./watch-stream.ts";
 
-/** Pause before the next stream, in milliseconds. A stream may respond at once, and break right after that. */
-const REOPEN_PAUSE_MS = 50;
+/**
+ * Pauses before the next stream, in milliseconds. They double while streams respond, and break within the longest pause,
+ * since each start may cost the node a snapshot.
+ */
+const REOPEN_PAUSE_MS = { first: 50, longest: 1_000 };
 
 /** A stream that another stream can continue. */
 export interface Resumable<I extends DescMessage, O extends DescMessage> {
@@ -46,12 +49,15 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
 ): AsyncGenerator<MessageShape<O>, void, undefined> {
   const { method, request, failureIn, deadline, firstResponseMs, attemptError } = watch;
   let { isEstablished = false } = watch;
+  const { first, longest } = REOPEN_PAUSE_MS;
   let refusals = 0;
+  let breaks = 0;
   /** The address of a stream that the client itself has ended. */
   let url: string | undefined;
   for (;;) {
     let opened: OpenedWatch<MessageShape<O>> | null = null;
     let pauseMs = 0;
+    let respondedAt = 0;
     try {
       const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
       // Once a node has responded, retries are unlimited, so the watch outlasts any outage.
@@ -59,6 +65,7 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
       const timeoutMs = isEstablished ? undefined : firstResponseMs;
       const rules = { retries, timeoutMs, url, attemptError };
       opened = await calls.watches.open(method, request(), call, rules);
+      respondedAt = clock.now();
       const { stream } = opened;
       options.onHeader?.(stream.header);
       options.onStream?.(stream);
@@ -78,9 +85,10 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
         ? calls.watches.handleFailure(opened, thrown)
         : HedgerowError.from(thrown);
       const isLikeRead = !isEstablished && firstResponseMs !== undefined;
+      if (opened !== null && clock.now() - respondedAt >= longest) breaks = 0;
       // A stream that ends without a response has used up its retries.
       if (opened !== null && mayRepeat(error, "read") && clock.now() < deadline)
-        pauseMs = REOPEN_PAUSE_MS;
+        pauseMs = Math.max(first, backoffMs(calls.runtime.random, breaks++, first, longest));
       else if (error.code === "unauthenticated" && !isLikeRead && refusals++ < MAX_REOPENINGS)
         pauseMs = REFUSED_PAUSE_MS;
       else throw error;

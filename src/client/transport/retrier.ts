@@ -90,6 +90,7 @@ export class Retrier {
         const sent = send(url, this.#attemptMs(operation, rules));
         if (rules.ifSlow !== "hedge" || this.addresses.urls.length > 1) return await sent;
         return await hedgedAttempt(clock, sent, {
+          limit: this.addresses.hedgeLimit,
           delayMs: () => (attempt < retries ? this.#hedgeDelayMs(operation, rules) : null),
           send: async () => {
             operation.check();

@@ -19,7 +19,10 @@ class PerLoop(Generic[_State]):
     def get(self) -> _State:
         """Returns the state of the running loop. Raises in a forked child, which must not use its parent's state."""
         check_process()
-        loop = asyncio.get_running_loop()
+        return self.of(asyncio.get_running_loop())
+
+    def of(self, loop: asyncio.AbstractEventLoop) -> _State:
+        """The same without the check for a fork, which costs a system call."""
         if loop not in self._states:
             for closed in [each for each in list(self._states) if each.is_closed()]:
                 self._states.pop(closed, None)

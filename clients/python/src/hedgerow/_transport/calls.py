@@ -83,9 +83,8 @@ class _Call(Generic[Request, Response]):
         cast(Any, self.request).valid_until = time
         self.needs_valid_until = False
 
-    def next_hedge_time(self) -> float:
-        """Infinite if no time is left for a hedge."""
-        time = now()
+    def hedge_time(self, time: float) -> float:
+        """Time of the hedge after a request of this time. Infinite if no time is left for a hedge."""
         time += min(share_of(self.deadline - time), _MAX_WRITE_ATTEMPT if self.is_write else math.inf)
         return time if time + _MIN_RETRY < self.deadline else math.inf
 
@@ -103,7 +102,9 @@ class Calls:
         """The calls for which `close` waits."""
         self._connections = connections
         self._log_time = LogTime()
-        self._hedged = PerLoop(HedgedAttempts)
+        self._hedged = PerLoop(
+            lambda: HedgedAttempts[_Call[Any, Any]](self._send_hedge, _Call.hedge_time, _MIN_ATTEMPT)
+        )
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def call(
@@ -253,9 +254,8 @@ class Calls:
         lacks_hedges = call.idempotency == "at_most_once" or type(call.request) in _NEVER_HEDGED
         if len(self._connections) > 1 or lacks_hedges:
             return self.attempt(call.method, call.request, timeout)
-        return self._hedged.get().run(
-            self.attempt(call.method, call.request, timeout), lambda: self._send_hedge(call), call.next_hedge_time
-        )
+        hedged = self._hedged.of(asyncio.get_running_loop())  # the attempt checks for a fork
+        return hedged.run(call, self.attempt(call.method, call.request, timeout), call.deadline - timeout)
 
     async def _send_hedge(self, call: _Call[Request, Response]) -> Response:
         if now() >= call.deadline:  # the process was blocked

@@ -8,7 +8,7 @@ import contextvars
 import math
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
-from typing import Any, Generic
+from typing import Any, Generic, TypeVar, cast
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
@@ -16,30 +16,40 @@ from .._runtime.timers import Timer
 from .retry_rules import is_transient
 from .service import Response
 
+_Call = TypeVar("_Call")
+
 _MAX_HEDGES = 3
 """Maximum hedges of one attempt. Each adds to the load of a node that is only slow."""
+_LATE = 0.25
+"""Seconds. A hedge that is this late waits as long again. The process was blocked, and may have the response unread."""
+_LIMITED = 10
+"""Seconds for which hedges are limited after a useless one. A slow node would get each call four times."""
+_LIMITED_INTERVAL = 1
+"""Minimum seconds between two limited hedges. A single caller's hedges are no closer."""
 
 
 @dataclass(eq=False, slots=True)
-class _Race(Generic[Response]):
+class _Race:
     """The hedges of one attempt."""
 
-    send: Callable[[], Coroutine[Any, Any, Response]]
-    next_time: Callable[[], float]
-    due_at: float
-    context: contextvars.Context
     caller: asyncio.Task[Any] | None
     """The task that awaits the attempt. None once the attempt has ended, or a hedge has won."""
-    hedges: tuple[asyncio.Task[Response], ...] = ()
-    winner: asyncio.Task[Response] | None = None
+    due_at: float
+    hedges: tuple[asyncio.Task[Any], ...] = ()
+    due_hedges: int = 0
+    """Also counts those that the limit has dropped."""
+    winner: asyncio.Task[Any] | None = None
 
-    def start_hedge(self) -> None:
-        hedge = asyncio.create_task(self.send(), context=self.context.copy())
+    def add(self, hedge: asyncio.Task[Any]) -> None:
         hedge.add_done_callback(self._on_done)
         self.hedges += (hedge,)
-        self.due_at = self.next_time() if len(self.hedges) < _MAX_HEDGES else math.inf
 
-    def _on_done(self, hedge: asyncio.Task[Response]) -> None:
+    def end(self) -> None:
+        self.caller = None
+        for hedge in self.hedges:
+            hedge.cancel()
+
+    def _on_done(self, hedge: asyncio.Task[Any]) -> None:
         if hedge.cancelled() or (isinstance(error := hedge.exception(), HedgerowError) and is_transient(error)):
             return
         if self.caller is not None:
@@ -47,54 +57,73 @@ class _Race(Generic[Response]):
             self.caller, self.winner = None, hedge
 
 
-class HedgedAttempts:
-    """The attempts of one event loop. They share a timer, since almost all end before their first hedge."""
+class HedgedAttempts(Generic[_Call]):
+    """The attempts of one event loop. Almost all end before their first hedge, so only a shared timer plans hedges.
 
-    def __init__(self) -> None:
-        self._races: set[_Race[Any]] = set()
+    `hedge_time` returns the time of the hedge that follows a call's request of the given time, or infinity. It is at
+    least `min_delay` seconds later.
+    """
+
+    def __init__(
+        self,
+        send_hedge: Callable[[_Call], Coroutine[Any, Any, object]],
+        hedge_time: Callable[[_Call, float], float],
+        min_delay: float,
+    ) -> None:
+        self._send_hedge, self._hedge_time, self._min_delay = send_hedge, hedge_time, min_delay
+        self._attempts: dict[_Call, tuple[asyncio.Task[Any], contextvars.Context, float]] = {}
+        self._races: dict[_Call, _Race] = {}
+        """Only of the attempts that the timer has found."""
         self._timer: Timer | None = None
         self._due_at = math.inf
+        self._limited_until = self._sent_at = -math.inf
 
-    async def run(
-        self,
-        attempt: Awaitable[Response],
-        send_hedge: Callable[[], Coroutine[Any, Any, Response]],
-        next_time: Callable[[], float],
-    ) -> Response:
-        """Ends like the attempt, or earlier with a hedge's success or a node's decision.
-
-        `next_time` returns the time of the next hedge, or infinity.
-        """
+    async def run(self, call: _Call, attempt: Awaitable[Response], sent_at: float) -> Response:
+        """Ends like the attempt, or earlier with a hedge's success or a node's decision."""
         # A winner interrupts the caller as `time_limit` does, whose scope would cost each call several objects.
         caller = asyncio.current_task()
         assert caller is not None
         earlier_cancellations = caller.cancelling()
-        race = _Race(send_hedge, next_time, next_time(), contextvars.copy_context(), caller)
-        self._races.add(race)
-        self._wake_by(race.due_at)
+        self._attempts[call] = (caller, contextvars.copy_context(), sent_at)
+        if sent_at + self._min_delay < self._due_at:
+            self._wake_at(sent_at + self._min_delay)
         try:
             return await attempt
         except asyncio.CancelledError:
-            if race.winner is None or caller.cancelling() > earlier_cancellations + 1:
+            winner = self._races[call].winner if call in self._races else None
+            if winner is None or caller.cancelling() > earlier_cancellations + 1:
                 raise
         finally:
-            self._races.discard(race)
-            race.caller = None
-            if race.winner is not None:
-                caller.uncancel()
-            for hedge in race.hedges:
-                hedge.cancel()
-        return race.winner.result()
+            del self._attempts[call]
+            if call in self._races:
+                self._end_race(self._races.pop(call), caller)
+        return cast(Response, winner.result())
 
-    def _wake_by(self, time: float) -> None:
-        if time < self._due_at:
-            if self._timer is not None:
-                self._timer.cancel()
-            self._due_at, self._timer = time, Timer(time - now(), self._start_hedges)
+    def _end_race(self, race: _Race, caller: asyncio.Task[Any]) -> None:
+        race.end()
+        if race.winner is not None:
+            caller.uncancel()
+            self._limited_until = -math.inf
+        elif race.due_hedges > 0:
+            self._limited_until = now() + _LIMITED
+
+    def _wake_at(self, time: float) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._due_at, self._timer = time, Timer(time - now(), self._start_hedges)
 
     def _start_hedges(self) -> None:
         time, self._due_at = max(self._due_at, now()), math.inf  # a timer may be a little early
-        for race in self._races:
-            if race.due_at <= time:
-                race.start_hedge()
-        self._wake_by(min((race.due_at for race in self._races), default=math.inf))
+        for call, (caller, context, sent_at) in self._attempts.items():
+            if (race := self._races.get(call)) is None:
+                race = self._races[call] = _Race(caller, self._hedge_time(call, sent_at))
+            if race.due_at < time - _LATE:
+                race.due_at = time + _LATE
+            elif race.due_at <= time:
+                if time >= min(self._limited_until, self._sent_at + _LIMITED_INTERVAL):
+                    self._sent_at = time
+                    race.add(asyncio.create_task(self._send_hedge(call), context=context.copy()))
+                race.due_hedges += 1
+                race.due_at = self._hedge_time(call, time) if race.due_hedges < _MAX_HEDGES else math.inf
+        if (due_at := min((race.due_at for race in self._races.values()), default=math.inf)) < math.inf:
+            self._wake_at(due_at)

@@ -8,6 +8,7 @@ from typing import Generic, TypeVar
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
+from .._transport.calls import LONGEST_PAUSE
 from .._transport.connection import Connection
 from .._transport.retry_rules import is_transient
 from .._transport.service import Response
@@ -39,6 +40,9 @@ class ResumedStream(ABC, Generic[Response, Item]):
         """None until the first stream opens."""
         self._failures = 0
         """Transient errors since the last response."""
+        self._early_breaks = 0
+        """Streams in a row that have responded, and have broken within the longest pause after `_opened_at`."""
+        self._opened_at = -math.inf
         self._token_refusals = 0
         """Errors `unauthenticated` since the last response."""
         self._attempt: StreamAttempt[Response] | None = None
@@ -116,6 +120,7 @@ class ResumedStream(ABC, Generic[Response, Item]):
         if self._give_up_at is None:
             self._give_up_at = now() + self.streams.calls.timeout
         self._has_responded, self._pause, self._paused, self._next_connection = False, None, None, None
+        self._opened_at = now()
         return self.streams.open(connection, self._kind, self._begin_stream(), self._first_timeout())
 
     def _forget_attempt(self, attempt: StreamAttempt[Response]) -> None:
@@ -134,9 +139,13 @@ class ResumedStream(ABC, Generic[Response, Item]):
     def _plan_retry(self, end: StreamEnd, error: HedgerowError, connection: Connection) -> HedgerowError:
         """Sets the pause before the next stream, and returns the error. Raises it if it ends the watch."""
         calls = self.streams.calls
-        if self._failures not in end.pauses:
-            end.pauses[self._failures] = Pause(calls.retry_delay(error, self._failures))
-        self._pause = end.pauses[self._failures]
+        failures = self._failures
+        if self._has_responded and failures == 0:
+            failures = self._early_breaks if now() < self._opened_at + LONGEST_PAUSE else 0
+            self._early_breaks = failures + 1
+        if failures not in end.pauses:
+            end.pauses[failures] = Pause(calls.retry_delay(error, failures))
+        self._pause = end.pauses[failures]
         if error.code == "unauthenticated" and self._may_try_token():
             self._token_refusals += 1
         elif not calls.closed.is_aborted and self._may_retry(error, connection, self._pause.seconds):

@@ -224,6 +224,15 @@ export const CASES: Record<string, (world: World) => Promise<void>> = {
     same([await call, world.paths], ["done", ["/first"]]);
   },
 
+  async "the process is blocked while a connection opens: no other opens"(world) {
+    const call = world.call("/first");
+    while (world.clock.timers.size < 2) await Promise.resolve(); // the server gets no turn
+    world.clock.block(2_000);
+    same(await call, "done");
+    await world.call("/second");
+    same(world.links.length, 1);
+  },
+
   async "a server is silent from the start: nothing is sent, and the call is unavailable"(world) {
     world.isFrozen = true;
     const failed = fails(() => world.call("/first"), "unavailable", "does not respond");

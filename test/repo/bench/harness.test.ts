@@ -123,7 +123,7 @@ test("a closed loop keeps the number of concurrent callers constant", async () =
 
 test("if contenders start together and one fails, a contender that starts later is stopped", async () => {
   const limit = scripted("limit", "limit", []);
-  const slow: Contender = { ...limit, start: () => Bun.sleep(5).then(limit.start) };
+  const slow: Contender = { ...limit, start: () => Bun.sleep(5).then(() => limit.start()) };
   const broken: Contender = { ...absent, start: () => Promise.reject(new Error("broken")) };
   const contenders = [broken, slow];
   const subject = { title: "t", metrics, contenders, targets: [], startsTogether: true };

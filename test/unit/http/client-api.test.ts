@@ -47,6 +47,7 @@ describe("requests as curl sends them", () => {
         isLeader: true,
         goLeader: "",
         logFormat: 0,
+        handlerGaps: [],
         token: "1735787045123456",
         members: [
           { address: self, name: self, state: "participant", incarnation, release: "0.2.0" },
@@ -73,7 +74,14 @@ describe("requests as curl sends them", () => {
     const unknown = { node: "n", isLeader: false, members: [] };
     const status = () => ({ ...fakeNode().status(), ...unknown, leader: null, token: null });
     const { body } = await appKit({ status }).call("Status", {});
-    expect(body).toEqual({ ...unknown, leader: "", goLeader: "", token: "", logFormat: 0 });
+    expect(body).toEqual({
+      ...unknown,
+      leader: "",
+      goLeader: "",
+      token: "",
+      logFormat: 0,
+      handlerGaps: [],
+    });
     expect((await appKit().call("Get", { key: "nobody" })).body).toEqual({ entries: [] });
   });
 

@@ -108,7 +108,7 @@ export class ConnectionPool {
     this.#warner = new RateLimitedWarner(this.#clock, connector.logger);
   }
 
-  /** Aborts when the set is closed. */
+  /** Aborts when the pool is closed. */
   get closed(): AbortSignal {
     return this.#closed.signal;
   }

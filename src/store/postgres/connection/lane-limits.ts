@@ -24,7 +24,7 @@ export interface LaneRequest {
   readonly isWrite: boolean;
 }
 
-/** Divides a node's connections among the lanes, so the log delays no renewal, and commits delay no read. */
+/** Divides a node's connections among the lanes, so the log delays no renewal. Above two, commits delay no read. */
 export class LaneLimits {
   readonly #limits: Readonly<Record<LaneName, number>>;
   readonly #log: number;

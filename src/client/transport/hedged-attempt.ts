@@ -3,7 +3,7 @@ import type { HedgeLimit } from "./hedge-limit.ts";
 
 /** Maximum hedges of one attempt. Each adds to the load of a node that is only slow. */
 const MAX_HEDGES = 3;
-/** A hedge whose timer is this many milliseconds late waits as long again. The process was blocked, and may have the response unread. */
+/** A hedge whose timer is this many milliseconds late waits as long again, since its response may be unread. */
 export const LATE_MS = 250;
 
 export interface Hedging<T> {

@@ -110,6 +110,23 @@ test("control: if each inspection connects at once, locked tables add a connecti
   expect(logins).toBeGreaterThan(5 * 12);
 });
 
+test("if a firewall forgets both idle connections of a pool, its next statement waits for no random time", () => {
+  const { prng, server, pass } = createWorld();
+  const allowance = { size: 2, growTo: 2, spreadMs: 60_000 };
+  const { pool } = simulatePool(server, prng.fork(), {
+    ...fixedBudget(10),
+    allowance: () => allowance,
+  });
+  for (const lane of ["own", "own"] as const) void read(pool, lane);
+  pass(1_000);
+  expect(server.clients.size).toBe(2);
+  for (const client of server.clients) client.isSilent = true;
+  let hasEnded = false;
+  void read(pool, "own").then(() => (hasEnded = true));
+  pass(1_500);
+  expect(hasEnded).toBe(true);
+});
+
 /** The longest time without a response in each lane of a pool of two, while users' locks and the log are saturated. */
 function longestWaits(): Record<string, number> {
   const { prng, server, pass } = createWorld();

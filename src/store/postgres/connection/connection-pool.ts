@@ -273,7 +273,9 @@ export class ConnectionPool {
     if (this.#count < this.#size.current) return true;
     // Only another connection can find out whether all the others are silent.
     if (!isStuck || request !== INSPECTION || this.#count > this.#size.current) return false;
-    return this.#checkouts.values().some(isSilent) || this.#size.mayExceed();
+    // A locked table cannot explain a check that hangs.
+    const suggestsLoss = (checkout: Checkout) => checkout.request === null || isSilent(checkout);
+    return this.#checkouts.values().some(suggestsLoss) || this.#size.mayExceed();
   }
 
   /** Whether any pending statement is not overdue yet. */

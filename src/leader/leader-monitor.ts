@@ -17,7 +17,9 @@ import { YieldRequester, type YieldRequesterOptions } from "./yield-requester.ts
 /** Consecutive pings that a leader must miss before it is asked to yield. There is one ping per third of a lease. */
 const MISSED_PINGS = 3;
 /** The same for pings during which this node itself was slow. */
-const MISSED_PINGS_WHILE_SLOW = 30;
+const MISSED_PINGS_WHILE_SLOW = 6;
+/** Missed pings after which even a slow node blames the network. */
+const MISSED_PINGS_TO_BLAME = 30;
 
 export interface LeaderMonitorOptions
   extends YieldRequesterOptions, Pick<LeaderAccess, "directory" | "peers" | "onLeaderUnreachable"> {
@@ -115,7 +117,7 @@ export class LeaderMonitor {
     }
     this.#silent ??= { address: leader, since, missed: 0, missedWhileSlow: 0 };
     this.#countMiss(this.#silent);
-    if (this.#isCutOff(this.#silent)) await this.#askToYield(leader);
+    if (this.#isCutOff(this.#silent)) await this.#askToYield(this.#silent);
     onLeaderUnreachable(); // reads the lock's row, which shows whether the leader still renews its lease
   }
 
@@ -149,11 +151,13 @@ export class LeaderMonitor {
     return isSilent && isAlive && !this.#stopped.signal.aborted;
   }
 
-  async #askToYield(leader: string): Promise<void> {
+  async #askToYield({ address: leader, missed, missedWhileSlow }: SilentLeader): Promise<void> {
     const { logger, directory } = this.options;
-    if (this.#requester.holder !== leader)
+    const blamesNetwork = missed >= MISSED_PINGS || missedWhileSlow >= MISSED_PINGS_TO_BLAME;
+    if (blamesNetwork && directory.cutOffAddress !== leader) {
       logger.warn(`${cutOffProblem(leader)}: ${CUT_OFF_FIX}`, { leader });
-    directory.cutOffAddress = leader;
+      directory.cutOffAddress = leader;
+    }
     await this.#requester.ask(leader);
   }
 

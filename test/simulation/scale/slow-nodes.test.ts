@@ -6,7 +6,7 @@ import { sleep } from "../../../src/runtime/operation.ts";
 import { ScheduleStory } from "../scenarios/schedule-story.ts";
 import { LEASE_MS } from "../scenarios/world.ts";
 import { Network } from "../world/network.ts";
-import { ScaleStory } from "./scale-story.ts";
+import { LEASE_MS as SCALE_LEASE_MS, ScaleStory } from "./scale-story.ts";
 
 afterEach(() => mock.restore());
 
@@ -57,6 +57,16 @@ test.each([4, 12])(
     expect(story.wrong).toEqual([]);
   },
 );
+
+test("if two slow nodes reach only each other, one of them leads within eight leases", () => {
+  slowness().graceMs = 3_000;
+  const story = new ScaleStory({ nodes: 3, watches: 0, subscribes: false });
+  const { followers } = story;
+  story.cluster.partition(followers, false);
+  story.poll("a follower leads", 8 * SCALE_LEASE_MS, () =>
+    followers.some(({ core }) => core.isLeader),
+  );
+});
 
 test("a slow node that misses the leader names its own slowness, and blames the network only much later", () => {
   const state = slowness();

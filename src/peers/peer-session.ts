@@ -75,14 +75,15 @@ export class PeerSession implements RequestSender {
     this.#material = material;
     const generation = this.#generation;
     const isCurrent = () => generation === this.#generation;
+    let idle = this.#takeIdleFor(request);
+    // A timeout during this wait abandons no connection, so the pacing cannot prolong itself.
+    while (idle === undefined) {
+      const waitMs = this.#reserveConnection(request);
+      if (waitMs === 0) break;
+      await this.#late.waitForEnd(waitMs, request.signal);
+      idle = this.#takeIdleFor(request);
+    }
     try {
-      let idle = this.#takeIdleFor(request);
-      while (idle === undefined) {
-        const waitMs = this.#reserveConnection(request);
-        if (waitMs === 0) break;
-        await this.#late.waitForEnd(waitMs, request.signal);
-        idle = this.#takeIdleFor(request);
-      }
       const exchange: PeerExchange = async (signal, onAccepted) => {
         const connection = idle ?? (await this.#connect(signal, onAccepted));
         await connection.send(`${PEER_BASE}${path}`, { ...request, signal });

@@ -31,6 +31,7 @@ export class HostedRuns {
   readonly #runs = new RecentMap<string, HostedRun>(MAX_RUNS);
 
   constructor(
+    private readonly self: Address,
     private readonly clock: Clock,
     shutdown: AbortSignal,
     private readonly wake: (name: string, followers: readonly Address[]) => void,
@@ -67,6 +68,7 @@ export class HostedRuns {
     if (run?.token !== token || run.freshForMs() <= 0) return 0;
     run.followers.add(follower);
     if (run.timer === null) this.#wakeWhenOverdue(name, run);
+    if (follower === this.self) return CHECK_RUN_MS.other; // it cannot notice its own node's crash
     const { monitors } = run;
     const now = this.clock.now();
     for (const [monitor, checkedAt] of monitors)

@@ -48,7 +48,8 @@ export class SchedulePeers {
     private readonly options: SchedulePeersOptions,
     private readonly onWakeUp: (wakeUp: WakeUp) => boolean,
   ) {
-    this.hosted = new HostedRuns(options.runtime.clock, options.shutdown, (name, followers) => {
+    const { self, runtime, shutdown } = options;
+    this.hosted = new HostedRuns(self, runtime.clock, shutdown, (name, followers) => {
       const members = followers.filter((follower) => this.isMember(follower));
       this.#wakeEach(members, { name, deleted: false });
     });

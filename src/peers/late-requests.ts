@@ -2,7 +2,7 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 
 /** Milliseconds for which a request continues after its caller has left. */
-export const LATE_MS = 10_000;
+export const LATE_REQUEST_MS = 10_000;
 /** Maximum late requests to one peer. */
 export const MAX_LATE_REQUESTS = 8;
 /** Number of late requests on new connections that show a slow peer, and the pause between further connections. */
@@ -33,7 +33,7 @@ export class LateRequests {
 
   /** Whether a late request has just got its response, so the peer is slow and its connections work. */
   get hasRecentReply(): boolean {
-    return this.clock.now() - this.#repliedAt < LATE_MS;
+    return this.clock.now() - this.#repliedAt < LATE_REQUEST_MS;
   }
 
   /**
@@ -103,7 +103,7 @@ export class LateRequests {
   #add(request: RunningRequest): void {
     const [oldest] = this.#late.keys();
     if (oldest !== undefined && this.size >= MAX_LATE_REQUESTS) this.#abort(oldest);
-    const timer = this.clock.schedule(LATE_MS, () => this.#abort(request));
+    const timer = this.clock.schedule(LATE_REQUEST_MS, () => this.#abort(request));
     this.#late.set(request, timer);
   }
 

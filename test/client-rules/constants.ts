@@ -91,7 +91,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       what: "lateness of its timer after which a hedge waits",
       ms: 250,
       why: "A busy process's timers are late by less, and it reads a waiting response in that time.",
-      typescript: "hedged-attempt.ts LATE_MS",
+      typescript: "hedged-attempt.ts BLOCKED_AFTER_MS",
       python: "_transport/hedged_attempts.py _LATE",
       go: "lateHedgeTime",
     },

@@ -4,7 +4,7 @@ import type { HedgeLimit } from "./hedge-limit.ts";
 /** Maximum hedges of one attempt. Each adds to the load of a node that is only slow. */
 const MAX_HEDGES = 3;
 /** A hedge whose timer is this many milliseconds late waits as long again, since its response may be unread. */
-export const LATE_MS = 250;
+export const BLOCKED_AFTER_MS = 250;
 
 export interface Hedging<T> {
   readonly limit: HedgeLimit;
@@ -37,9 +37,9 @@ export function hedgedAttempt<T>(
     };
     const planHedge = (delayMs: number | null) => {
       if (delayMs === null) return;
-      const lateAt = clock.now() + delayMs + LATE_MS;
+      const lateAt = clock.now() + delayMs + BLOCKED_AFTER_MS;
       timer = clock.schedule(delayMs, () => {
-        if (clock.now() > lateAt) return planHedge(LATE_MS);
+        if (clock.now() > lateAt) return planHedge(BLOCKED_AFTER_MS);
         if (hedging.limit.admit(clock.now())) {
           hedging.send().then(
             (response) => end(resolve, response, true),

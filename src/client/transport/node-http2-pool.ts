@@ -1,7 +1,7 @@
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { ConnectTls } from "../connect-options.ts";
-import { LATE_MS } from "./hedged-attempt.ts";
+import { BLOCKED_AFTER_MS } from "./hedged-attempt.ts";
 import { MAX_CALLS, NodeHttp2Connection } from "./node-http2-connection.ts";
 
 /** Milliseconds after which waiting calls get another connection. A Service may lead the first to a pod that has vanished. */
@@ -81,7 +81,7 @@ export class NodeHttp2Pool {
     for (const connection of this.#connections) connection.pingIfQuiet();
     if (this.#unconfirmed * MAX_CALLS < this.#waiting.size) this.#connect();
     // After a block of this process, the server's response may be unread.
-    const lateAt = this.clock.now() + NEXT_CONNECTION_MS + LATE_MS;
+    const lateAt = this.clock.now() + NEXT_CONNECTION_MS + BLOCKED_AFTER_MS;
     this.#timer ??= this.clock.schedule(NEXT_CONNECTION_MS, () => {
       this.#timer = null;
       if (this.#unconfirmed < MAX_UNCONFIRMED && this.clock.now() <= lateAt) this.#connect();

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { PeerService } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { LagMeter } from "../../../src/peers/lag-meter.ts";
-import { LATE_MS, MAX_LATE_REQUESTS } from "../../../src/peers/late-requests.ts";
+import { LATE_REQUEST_MS, MAX_LATE_REQUESTS } from "../../../src/peers/late-requests.ts";
 import { SMALL_CALL_BYTES } from "../../../src/peers/link/limits.ts";
 import { serve } from "../../../src/rpc/port.ts";
 import { atEnd } from "../../kit/at-end.ts";
@@ -91,7 +91,7 @@ test("late pings are limited in number and time", async () => {
   }
   expect(proxy.connections).toBe(MAX_LATE_REQUESTS + 2);
   await until(() => proxy.openConnections === MAX_LATE_REQUESTS);
-  clock.pass(LATE_MS);
+  clock.pass(LATE_REQUEST_MS);
   await until(() => proxy.openConnections === 0);
 });
 
@@ -115,7 +115,7 @@ test("a slow node waits for the connection of its late ping", async () => {
   expect(proxy.connections).toBe(1);
 });
 
-test("a slow node replaces its links every 3 s, and a dead connection after LATE_MS", async () => {
+test("a slow node replaces its links every 3 s, and a dead connection after LATE_REQUEST_MS", async () => {
   const { clock, clients, proxy, ping, timeOut, settle, slowDown } = await proxiedPair();
   await ping();
   slowDown();
@@ -129,7 +129,7 @@ test("a slow node replaces its links every 3 s, and a dead connection after LATE
   await settle();
   expect(proxy.connections).toBe(2);
   proxy.heal();
-  clock.pass(LATE_MS);
+  clock.pass(LATE_REQUEST_MS);
   await settle();
   clock.pass(3_000);
   await ping();

@@ -306,7 +306,7 @@ type MethodExamples = {
   /**
    * @example
    * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
-   * if (run) await client.renewRun({ name: "report", token }); // again after each quarter of the lease
+   * if (run) await client.renewRun({ name: "report", token }); // again after each eighth of the lease
    */
   renewRun: Methods["renewRun"];
   /**

@@ -5932,7 +5932,7 @@ var import_wkt8 = require("@bufbuild/protobuf/wkt");
 
 // src/client/transport/hedged-attempt.ts
 var MAX_HEDGES = 3;
-var LATE_MS = 250;
+var BLOCKED_AFTER_MS = 250;
 function hedgedAttempt(clock, attempt, hedging) {
   return new Promise((resolve, reject) => {
     let timer;
@@ -5948,10 +5948,10 @@ function hedgedAttempt(clock, attempt, hedging) {
     const planHedge = (delayMs) => {
       if (delayMs === null)
         return;
-      const lateAt = clock.now() + delayMs + LATE_MS;
+      const lateAt = clock.now() + delayMs + BLOCKED_AFTER_MS;
       timer = clock.schedule(delayMs, () => {
         if (clock.now() > lateAt)
-          return planHedge(LATE_MS);
+          return planHedge(BLOCKED_AFTER_MS);
         if (hedging.limit.admit(clock.now())) {
           hedging.send().then((response) => end(resolve, response, true), (error) => hedging.isDecision(error) && end(reject, error, true));
         }
@@ -6352,7 +6352,7 @@ function unknownOutcomeError(cause) {
 
 // src/client/transport/sharing/call-queue.ts
 var MAX_IN_FLIGHT = 2;
-var LATE_MS2 = 20;
+var LATE_MS = 20;
 var AFTER_BATCH_MS = 20;
 var MAX_CALL_BYTES2 = 64 * 1024;
 var MAX_BATCH_CALLS = 256;
@@ -6426,7 +6426,7 @@ class CallQueue {
     const first = calls[0];
     const mayWait = first.options.acquisition?.mayWait === true;
     const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
-    const flight = { lateAt: now + LATE_MS2, mayWait: isAlone && mayWait };
+    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
     const onEnd = () => {
       if (calls.length > 1)
@@ -11491,7 +11491,7 @@ class NodeHttp2Pool {
       connection.pingIfQuiet();
     if (this.#unconfirmed * MAX_CALLS < this.#waiting.size)
       this.#connect();
-    const lateAt = this.clock.now() + NEXT_CONNECTION_MS + LATE_MS;
+    const lateAt = this.clock.now() + NEXT_CONNECTION_MS + BLOCKED_AFTER_MS;
     this.#timer ??= this.clock.schedule(NEXT_CONNECTION_MS, () => {
       this.#timer = null;
       if (this.#unconfirmed < MAX_UNCONFIRMED && this.clock.now() <= lateAt)

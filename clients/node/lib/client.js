@@ -5677,7 +5677,7 @@ import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
 
 // src/client/transport/hedged-attempt.ts
 var MAX_HEDGES = 3;
-var LATE_MS = 250;
+var BLOCKED_AFTER_MS = 250;
 function hedgedAttempt(clock, attempt, hedging) {
   return new Promise((resolve, reject) => {
     let timer;
@@ -5693,10 +5693,10 @@ function hedgedAttempt(clock, attempt, hedging) {
     const planHedge = (delayMs) => {
       if (delayMs === null)
         return;
-      const lateAt = clock.now() + delayMs + LATE_MS;
+      const lateAt = clock.now() + delayMs + BLOCKED_AFTER_MS;
       timer = clock.schedule(delayMs, () => {
         if (clock.now() > lateAt)
-          return planHedge(LATE_MS);
+          return planHedge(BLOCKED_AFTER_MS);
         if (hedging.limit.admit(clock.now())) {
           hedging.send().then((response) => end(resolve, response, true), (error) => hedging.isDecision(error) && end(reject, error, true));
         }
@@ -6097,7 +6097,7 @@ function unknownOutcomeError(cause) {
 
 // src/client/transport/sharing/call-queue.ts
 var MAX_IN_FLIGHT = 2;
-var LATE_MS2 = 20;
+var LATE_MS = 20;
 var AFTER_BATCH_MS = 20;
 var MAX_CALL_BYTES2 = 64 * 1024;
 var MAX_BATCH_CALLS = 256;
@@ -6171,7 +6171,7 @@ class CallQueue {
     const first = calls[0];
     const mayWait = first.options.acquisition?.mayWait === true;
     const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
-    const flight = { lateAt: now + LATE_MS2, mayWait: isAlone && mayWait };
+    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
     const onEnd = () => {
       if (calls.length > 1)

@@ -515,7 +515,7 @@ class HedgerowService(Protocol):
         with this schedule, one gets each attempt. Any node accepts each of these calls:
 
         1. Call AcquireRun until a response has a `run`. Pass on `declared` from each response to the next request.
-        2. Call RenewRun. Start the job when it has responded, and call it again after every quarter of the `lease`.
+        2. Call RenewRun. Start the job when it has responded, and call it again after every eighth of the `lease`.
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
@@ -2664,7 +2664,7 @@ class HedgerowServiceClient(ConnectClient):
         with this schedule, one gets each attempt. Any node accepts each of these calls:
 
         1. Call AcquireRun until a response has a `run`. Pass on `declared` from each response to the next request.
-        2. Call RenewRun. Start the job when it has responded, and call it again after every quarter of the `lease`.
+        2. Call RenewRun. Start the job when it has responded, and call it again after every eighth of the `lease`.
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
@@ -3579,7 +3579,7 @@ class HedgerowServiceSync(Protocol):
         with this schedule, one gets each attempt. Any node accepts each of these calls:
 
         1. Call AcquireRun until a response has a `run`. Pass on `declared` from each response to the next request.
-        2. Call RenewRun. Start the job when it has responded, and call it again after every quarter of the `lease`.
+        2. Call RenewRun. Start the job when it has responded, and call it again after every eighth of the `lease`.
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
@@ -5726,7 +5726,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         with this schedule, one gets each attempt. Any node accepts each of these calls:
 
         1. Call AcquireRun until a response has a `run`. Pass on `declared` from each response to the next request.
-        2. Call RenewRun. Start the job when it has responded, and call it again after every quarter of the `lease`.
+        2. Call RenewRun. Start the job when it has responded, and call it again after every eighth of the `lease`.
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 

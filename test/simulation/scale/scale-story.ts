@@ -40,6 +40,8 @@ export class ScaleStory extends Story {
     const meter = new CostMeter();
     super(clusterOptions(options, meter), seed);
     this.#meter = meter;
+    // At the start, each node meets each other one.
+    this.cluster.scheduler.maxEventsPerSecond *= Math.max(1, (options.nodes / 100) ** 2);
     meter.observe(this.cluster.network, this.cluster.databaseMachine);
     this.untilAgreed();
     for (const node of this.running) this.startService(node);

@@ -7,14 +7,13 @@ interface Event {
   run: (() => void) | null;
 }
 
-/** Every run ends at a simulated time. This limit also ends a run whose events let no time pass. */
-const MAX_EVENTS_PER_SECOND = 1_000_000;
-
 /**
  * Runs events at simulated times; those of one time run in the order of their creation. Before the next event all
  * callbacks of settled promises run. Therefore a seed always gives the same history.
  */
 export class Scheduler {
+  /** Every run ends at a simulated time. This limit also ends a run whose events let no time pass. */
+  maxEventsPerSecond = 1_000_000;
   /** Milliseconds since the simulation's start. */
   now = 0;
   events = 0;
@@ -68,8 +67,8 @@ export class Scheduler {
   #countEvent(): void {
     if (this.now >= this.#second.endsAt)
       this.#second = { endsAt: this.now + 1_000, eventsBefore: this.events };
-    if (++this.events - this.#second.eventsBefore <= MAX_EVENTS_PER_SECOND) return;
-    const problem = `over ${MAX_EVENTS_PER_SECOND} events in one simulated second, at ${this.now} ms`;
+    if (++this.events - this.#second.eventsBefore <= this.maxEventsPerSecond) return;
+    const problem = `over ${this.maxEventsPerSecond} events in one simulated second, at ${this.now} ms`;
     throw new Error(`${problem}: look for a loop without a pause`);
   }
 }

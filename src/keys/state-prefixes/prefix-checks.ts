@@ -35,9 +35,10 @@ function prefixProblem(prefix: string): string | null {
   if (prefix === "") return "a state prefix is empty: give one, such as games/";
   if (exceeds(prefix, MAX_STATE_PREFIX_BYTES))
     return `a state prefix has more than ${MAX_STATE_PREFIX_BYTES} bytes: shorten it`;
-  const named = `the state prefix ${JSON.stringify(prefix)}`;
+  // Such a text may be a piece of a misplaced connection string, whose password no mask would recognize.
   if (UNTYPABLE.test(prefix) || !prefix.isWellFormed())
-    return `${named} has a comma, a quote, white space or an unprintable character: leave it out`;
+    return "a state prefix has a comma, a quote, white space or an unprintable character: leave it out";
+  const named = `the state prefix ${JSON.stringify(prefix)}`;
   if (prefix.endsWith("*"))
     return `${named} ends in *, but is no pattern: give only the beginning of the keys, such as games/`;
   const own = ["__", SCHEDULE_PREFIX].find((each) => prefixesOverlap(each, prefix));

@@ -34,7 +34,7 @@ test("any message gives the method arguments of its types, or gets a reserved re
   expect(new Set(others)).toEqual(new Set(['"string true"', "hedgerow.invalid_call"]));
 });
 
-test("any reply becomes a result, or handler_failed", async () => {
+test("any reply becomes a result, or outcome_unknown", async () => {
   const outcomes = await rounds(1_000, (prng) => {
     const reply = bytes(prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, CALL));
     const calls = actorCalls<typeof Auction.methods>(
@@ -47,5 +47,5 @@ test("any reply becomes a result, or handler_failed", async () => {
       (error: unknown) => HedgerowError.from(error).code,
     );
   });
-  expect(new Set(outcomes)).toEqual(new Set(["ok", "handler_failed"]));
+  expect(new Set(outcomes)).toEqual(new Set(["ok", "outcome_unknown"]));
 });

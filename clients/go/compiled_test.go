@@ -76,7 +76,7 @@ func randomStruct(random *rand.Rand, depth int) string {
 // Type parameters need declared types, so this test writes their source. testdata/stateproperties has the checks.
 func TestNextStepSeesEachGeneratedStateOrTheUserIsTold(t *testing.T) {
 	seed, count := must(strconv.ParseUint(cmp.Or(os.Getenv("TEST_SEED"), "0"), 10, 64)), 12
-	if os.Getenv("HEDGEROW_LONG") != "" {
+	if os.Getenv("HEDGEROW_LONG") == "1" {
 		count = 100
 	}
 	source := "package stateproperties\n\nimport (\"encoding/json\"; \"net/netip\"; \"testing\"; \"time\")\n\n" +

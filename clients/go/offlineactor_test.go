@@ -168,7 +168,7 @@ func (silentTally) Send(context.Context, []byte) ([]byte, error) { return nil, n
 
 func TestEmptyReplyIsNull(t *testing.T) {
 	expect(t, must(hedgerow.Method0[tally, *int]("a").Call(t.Context(), silentTally{})), "<nil>")
-	expectError(t, errOf(hedgerow.Method0[tally, int]("a").Call(t.Context(), silentTally{})), hedgerow.ErrHandlerFailed, "has null")
+	expectError(t, errOf(hedgerow.Method0[tally, int]("a").Call(t.Context(), silentTally{})), hedgerow.ErrOutcomeUnknown, "has null")
 }
 
 var noon = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)

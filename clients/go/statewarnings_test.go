@@ -94,6 +94,17 @@ func TestLostPointerOrEntryGetsOneWarning(t *testing.T) {
 	expect(t, logged.count("\n"), 0)
 }
 
+func TestOmittedPointerToAZeroTimeGetsOneWarning(t *testing.T) {
+	type state struct {
+		Closed *time.Time `json:",omitzero"`
+		Count  int
+	}
+	for at, warnings := range map[time.Time]int{{}: 1, noon: 0} {
+		logged := logOfTwoSteps(t, stepping(func(s *state) { s.Closed, s.Count = &at, s.Count+1 }), "")
+		expect(t, []int{logged.count("\n"), logged.count("field=Closed")}, fmt.Sprint([]int{warnings, warnings}))
+	}
+}
+
 func TestUnknownFieldGetsOneWarningInEachVersion(t *testing.T) {
 	type state struct {
 		Takings int

@@ -21,6 +21,7 @@ type Alteration struct {
 const (
 	lostZone    = "a time in a state loses its zone, and the next step sees a fixed offset: store it in UTC, and the zone's name in a field of its own"
 	lostPointer = "a pointer to nil in a state is a nil pointer in the next step: point to an empty value, or drop the pointer"
+	lostZero    = "a pointer to a zero value with \"omitzero\" in a state is nil in the next step: use \"omitempty\", or drop the pointer"
 	lostEntry   = "two keys of a map in a state have the same JSON, and the next step sees only one: use a string or an integer as the key"
 )
 
@@ -85,9 +86,7 @@ func (s suspectTypes) appendAlterations(found []Alteration, v reflect.Value, nam
 		return found
 	}
 	if warning := alterationOf(v); warning != "" {
-		if alteration := (Alteration{strings.Join(names, "."), warning}); !slices.Contains(found, alteration) {
-			found = append(found, alteration)
-		}
+		found = appendOnce(found, names, warning)
 	}
 	switch t := v.Type(); {
 	case t == timeType:
@@ -100,6 +99,9 @@ func (s suspectTypes) appendAlterations(found []Alteration, v reflect.Value, nam
 		}
 	case t.Kind() == reflect.Struct:
 		for _, f := range fieldsOf(t).stored {
+			if f.omitsPointerIn(v) {
+				found = appendOnce(found, append(names, f.name), lostZero)
+			}
 			found = s.appendAlterations(found, f.in(v), append(names, f.name))
 		}
 	default:
@@ -111,15 +113,40 @@ func (s suspectTypes) appendAlterations(found []Alteration, v reflect.Value, nam
 	return found
 }
 
-// mayBeAltered reports whether alterationOf can find a value of this type.
+func appendOnce(found []Alteration, names []string, warning string) []Alteration {
+	if alteration := (Alteration{strings.Join(names, "."), warning}); !slices.Contains(found, alteration) {
+		return append(found, alteration)
+	}
+	return found
+}
+
+// zeroChecker has the method by which "omitzero" decides, also for a pointer that is not nil.
+type zeroChecker interface{ IsZero() bool }
+
+func (f field) mayOmitPointer() bool {
+	return f.omitsZero && f.typ.Kind() == reflect.Pointer && f.typ.Implements(reflect.TypeFor[zeroChecker]())
+}
+
+// omitsPointerIn reports whether JSON omits the field, although it is a pointer to a value.
+func (f field) omitsPointerIn(parent reflect.Value) bool {
+	if !f.mayOmitPointer() {
+		return false
+	}
+	v := f.in(parent)
+	return v.IsValid() && v.CanInterface() && !v.IsNil() && v.Interface().(zeroChecker).IsZero()
+}
+
+// mayBeAltered reports whether a value of this type can have an alteration of its own, or an omitted pointer.
 func mayBeAltered(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer:
 		return takesNull(t.Elem())
 	case reflect.Map:
 		return !convertsItself(t) && hasEncoder(t.Key())
+	case reflect.Struct:
+		return t == timeType || slices.ContainsFunc(fieldsOf(t).stored, field.mayOmitPointer)
 	}
-	return t == timeType
+	return false
 }
 
 // alterationOf returns the warning for the value itself, without its parts, or "".

@@ -22,6 +22,8 @@ type field struct {
 	isQuoted bool
 	// The option "omitempty" or "omitzero".
 	isOptional bool
+	// The option "omitzero".
+	omitsZero bool
 	// Whether the way to the field leads through an embedded pointer.
 	isBehindPointer bool
 }
@@ -79,6 +81,7 @@ func (s *structFields) collect(t reflect.Type, embedding field, outer []reflect.
 			name: cmp.Or(name, declared.Name), index: slices.Concat(embedding.index, []int{i}), typ: declared.Type,
 			isTagged: name != "", isQuoted: slices.Contains(options, "string"), isBehindPointer: embedding.isBehindPointer,
 			isOptional: slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero"),
+			omitsZero:  slices.Contains(options, "omitzero"),
 		}
 		target := f.typ
 		if target.Kind() == reflect.Pointer {

@@ -28,6 +28,12 @@ function programsIn(language: string, ending: string, edit = (source: string) =>
   );
 }
 
+/** The auction's module, under the name by which other programs import it. */
+function auctionIn(language: string, ending: string): Programs {
+  const block = BLOCKS.find((each) => each.name === "auction" && each.language === language);
+  return { [`auction${ending}`]: block?.source ?? "" };
+}
+
 const scriptOf = (html: string): string => html.replace(/^.*<script.*?>|<\/script>.*$/gs, "");
 
 test(
@@ -36,6 +42,7 @@ test(
     const problems = await tscProblems({
       ...programsIn("ts", ".ts"),
       ...programsIn("js", ".mjs"),
+      ...auctionIn("js", ".mjs"),
       ...programsIn("html", ".js", scriptOf),
       // Bun's test runner has Vitest's calls.
       "vitest.d.ts": 'declare module "vitest" { export * from "bun:test"; }',
@@ -58,6 +65,7 @@ test(
   async () => {
     const problems = await mypyProblems({
       ...programsIn("python", ".py"),
+      ...auctionIn("python", ".py"),
       "control_1.py": 'import hedgerow\ndef read(key):\n  hedgerow.connect("").get(key).value\n',
       "control_2.py": "def one() -> None: ...\ndef other(key): ...\n",
     });

@@ -37,6 +37,8 @@ const GO_MODULE = `module example.com/manual
 go 1.24.0
 
 replace hedgerow => ${JSON.stringify(join(ROOT, "clients/go"))}
+
+replace examples => ${JSON.stringify(join(ROOT, "examples"))}
 `;
 
 /** Writes the files into a new folder, which is removed when the test ends. Within the repository they find its packages. */

@@ -67,6 +67,18 @@ const (
 	// HedgerowServiceStreamBroadcastProcedure is the fully-qualified name of the HedgerowService's
 	// StreamBroadcast RPC.
 	HedgerowServiceStreamBroadcastProcedure = "/hedgerow.v1.HedgerowService/StreamBroadcast"
+	// HedgerowServiceOpenStreamProcedure is the fully-qualified name of the HedgerowService's
+	// OpenStream RPC.
+	HedgerowServiceOpenStreamProcedure = "/hedgerow.v1.HedgerowService/OpenStream"
+	// HedgerowServiceWriteStreamProcedure is the fully-qualified name of the HedgerowService's
+	// WriteStream RPC.
+	HedgerowServiceWriteStreamProcedure = "/hedgerow.v1.HedgerowService/WriteStream"
+	// HedgerowServiceReadStreamProcedure is the fully-qualified name of the HedgerowService's
+	// ReadStream RPC.
+	HedgerowServiceReadStreamProcedure = "/hedgerow.v1.HedgerowService/ReadStream"
+	// HedgerowServiceCloseStreamProcedure is the fully-qualified name of the HedgerowService's
+	// CloseStream RPC.
+	HedgerowServiceCloseStreamProcedure = "/hedgerow.v1.HedgerowService/CloseStream"
 	// HedgerowServiceWatchMembersProcedure is the fully-qualified name of the HedgerowService's
 	// WatchMembers RPC.
 	HedgerowServiceWatchMembersProcedure = "/hedgerow.v1.HedgerowService/WatchMembers"
@@ -180,6 +192,21 @@ const (
 	// HedgerowServiceSpillStatsProcedure is the fully-qualified name of the HedgerowService's
 	// SpillStats RPC.
 	HedgerowServiceSpillStatsProcedure = "/hedgerow.v1.HedgerowService/SpillStats"
+	// HedgerowServiceSpillOpenProcedure is the fully-qualified name of the HedgerowService's SpillOpen
+	// RPC.
+	HedgerowServiceSpillOpenProcedure = "/hedgerow.v1.HedgerowService/SpillOpen"
+	// HedgerowServiceSpillFindProcedure is the fully-qualified name of the HedgerowService's SpillFind
+	// RPC.
+	HedgerowServiceSpillFindProcedure = "/hedgerow.v1.HedgerowService/SpillFind"
+	// HedgerowServiceSpillAppendProcedure is the fully-qualified name of the HedgerowService's
+	// SpillAppend RPC.
+	HedgerowServiceSpillAppendProcedure = "/hedgerow.v1.HedgerowService/SpillAppend"
+	// HedgerowServiceSpillFetchProcedure is the fully-qualified name of the HedgerowService's
+	// SpillFetch RPC.
+	HedgerowServiceSpillFetchProcedure = "/hedgerow.v1.HedgerowService/SpillFetch"
+	// HedgerowServiceSpillFreeProcedure is the fully-qualified name of the HedgerowService's SpillFree
+	// RPC.
+	HedgerowServiceSpillFreeProcedure = "/hedgerow.v1.HedgerowService/SpillFree"
 	// HedgerowServiceBatchReadsProcedure is the fully-qualified name of the HedgerowService's
 	// BatchReads RPC.
 	HedgerowServiceBatchReadsProcedure = "/hedgerow.v1.HedgerowService/BatchReads"
@@ -276,6 +303,24 @@ type HedgerowServiceClient interface {
 	// Opens a stream to the stream handlers of all members. Each member gets every message. If the stream of one member
 	// fails, its last response has the failure, and the others continue.
 	StreamBroadcast(context.Context) (*connect.BidiStreamForClientSimple[StreamBroadcastRequest, StreamBroadcastResponse], error)
+	// Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+	// these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+	//
+	// No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+	// none of its calls has been in progress for 10 seconds.
+	//
+	// - `not_supported`: the node is older than 0.7.0.
+	OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error)
+	// Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+	// batch. Send one call at a time. Safe to repeat.
+	//
+	// - `not_found`: the stream is gone. The other side may have received your messages.
+	WriteStream(context.Context, *WriteStreamRequest) (*WriteStreamResponse, error)
+	// Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+	// time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+	ReadStream(context.Context, *ReadStreamRequest) (*ReadStreamResponse, error)
+	// Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
+	CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error)
 	// Sends the list of members at once, and again after each change. A slow reader gets only the newest list.
 	WatchMembers(context.Context, *WatchMembersRequest) (*connect.ServerStreamForClient[WatchMembersResponse], error)
 	// Sends each version of a key once, oldest first, also across changes of the leader. The stream may skip values that
@@ -532,6 +577,25 @@ type HedgerowServiceClient interface {
 	// Returns the size, limits and losses of this node's spill stores. Fails with `not_found` if the named store does not
 	// exist.
 	SpillStats(context.Context, *SpillStatsRequest) (*SpillStatsResponse, error)
+	// Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+	// the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+	//
+	// - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+	// - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+	SpillOpen(context.Context, *SpillOpenRequest) (*SpillOpenResponse, error)
+	// Returns the size, limits and losses of an existing spill store.
+	//
+	// - `not_found`: the store was closed, has expired, or has ended with its node.
+	SpillFind(context.Context, *SpillFindRequest) (*SpillFindResponse, error)
+	// Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+	// taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+	//
+	// The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+	SpillAppend(context.Context, *SpillAppendRequest) (*SpillAppendResponse, error)
+	// Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+	SpillFetch(context.Context, *SpillFetchRequest) (*SpillFetchResponse, error)
+	// Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+	SpillFree(context.Context, *SpillFreeRequest) (*SpillFreeResponse, error)
 	// Carries many calls of Get in one request. The clients use the three batch methods by themselves.
 	//
 	// A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
@@ -680,6 +744,30 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			httpClient,
 			baseURL+HedgerowServiceStreamBroadcastProcedure,
 			connect.WithSchema(hedgerowServiceMethods.ByName("StreamBroadcast")),
+			connect.WithClientOptions(opts...),
+		),
+		openStream: connect.NewClient[OpenStreamRequest, OpenStreamResponse](
+			httpClient,
+			baseURL+HedgerowServiceOpenStreamProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("OpenStream")),
+			connect.WithClientOptions(opts...),
+		),
+		writeStream: connect.NewClient[WriteStreamRequest, WriteStreamResponse](
+			httpClient,
+			baseURL+HedgerowServiceWriteStreamProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("WriteStream")),
+			connect.WithClientOptions(opts...),
+		),
+		readStream: connect.NewClient[ReadStreamRequest, ReadStreamResponse](
+			httpClient,
+			baseURL+HedgerowServiceReadStreamProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("ReadStream")),
+			connect.WithClientOptions(opts...),
+		),
+		closeStream: connect.NewClient[CloseStreamRequest, CloseStreamResponse](
+			httpClient,
+			baseURL+HedgerowServiceCloseStreamProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("CloseStream")),
 			connect.WithClientOptions(opts...),
 		),
 		watchMembers: connect.NewClient[WatchMembersRequest, WatchMembersResponse](
@@ -916,6 +1004,36 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("SpillStats")),
 			connect.WithClientOptions(opts...),
 		),
+		spillOpen: connect.NewClient[SpillOpenRequest, SpillOpenResponse](
+			httpClient,
+			baseURL+HedgerowServiceSpillOpenProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("SpillOpen")),
+			connect.WithClientOptions(opts...),
+		),
+		spillFind: connect.NewClient[SpillFindRequest, SpillFindResponse](
+			httpClient,
+			baseURL+HedgerowServiceSpillFindProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("SpillFind")),
+			connect.WithClientOptions(opts...),
+		),
+		spillAppend: connect.NewClient[SpillAppendRequest, SpillAppendResponse](
+			httpClient,
+			baseURL+HedgerowServiceSpillAppendProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("SpillAppend")),
+			connect.WithClientOptions(opts...),
+		),
+		spillFetch: connect.NewClient[SpillFetchRequest, SpillFetchResponse](
+			httpClient,
+			baseURL+HedgerowServiceSpillFetchProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("SpillFetch")),
+			connect.WithClientOptions(opts...),
+		),
+		spillFree: connect.NewClient[SpillFreeRequest, SpillFreeResponse](
+			httpClient,
+			baseURL+HedgerowServiceSpillFreeProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("SpillFree")),
+			connect.WithClientOptions(opts...),
+		),
 		batchReads: connect.NewClient[BatchReadsRequest, BatchReadsResponse](
 			httpClient,
 			baseURL+HedgerowServiceBatchReadsProcedure,
@@ -989,6 +1107,10 @@ type hedgerowServiceClient struct {
 	broadcast         *connect.Client[BroadcastRequest, BroadcastResponse]
 	streamToLeader    *connect.Client[StreamToLeaderRequest, StreamToLeaderResponse]
 	streamBroadcast   *connect.Client[StreamBroadcastRequest, StreamBroadcastResponse]
+	openStream        *connect.Client[OpenStreamRequest, OpenStreamResponse]
+	writeStream       *connect.Client[WriteStreamRequest, WriteStreamResponse]
+	readStream        *connect.Client[ReadStreamRequest, ReadStreamResponse]
+	closeStream       *connect.Client[CloseStreamRequest, CloseStreamResponse]
 	watchMembers      *connect.Client[WatchMembersRequest, WatchMembersResponse]
 	watchLog          *connect.Client[WatchLogRequest, WatchLogResponse]
 	watchPrefix       *connect.Client[WatchPrefixRequest, WatchPrefixResponse]
@@ -1028,6 +1150,11 @@ type hedgerowServiceClient struct {
 	spillRead         *connect.Client[SpillReadRequest, SpillReadResponse]
 	spillClose        *connect.Client[SpillCloseRequest, SpillCloseResponse]
 	spillStats        *connect.Client[SpillStatsRequest, SpillStatsResponse]
+	spillOpen         *connect.Client[SpillOpenRequest, SpillOpenResponse]
+	spillFind         *connect.Client[SpillFindRequest, SpillFindResponse]
+	spillAppend       *connect.Client[SpillAppendRequest, SpillAppendResponse]
+	spillFetch        *connect.Client[SpillFetchRequest, SpillFetchResponse]
+	spillFree         *connect.Client[SpillFreeRequest, SpillFreeResponse]
 	batchReads        *connect.Client[BatchReadsRequest, BatchReadsResponse]
 	batchWrites       *connect.Client[BatchWritesRequest, BatchWritesResponse]
 	batchClaims       *connect.Client[BatchClaimsRequest, BatchClaimsResponse]
@@ -1151,6 +1278,42 @@ func (c *hedgerowServiceClient) StreamToLeader(ctx context.Context) (*connect.Bi
 // StreamBroadcast calls hedgerow.v1.HedgerowService.StreamBroadcast.
 func (c *hedgerowServiceClient) StreamBroadcast(ctx context.Context) (*connect.BidiStreamForClientSimple[StreamBroadcastRequest, StreamBroadcastResponse], error) {
 	return c.streamBroadcast.CallBidiStreamSimple(ctx)
+}
+
+// OpenStream calls hedgerow.v1.HedgerowService.OpenStream.
+func (c *hedgerowServiceClient) OpenStream(ctx context.Context, req *OpenStreamRequest) (*OpenStreamResponse, error) {
+	response, err := c.openStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// WriteStream calls hedgerow.v1.HedgerowService.WriteStream.
+func (c *hedgerowServiceClient) WriteStream(ctx context.Context, req *WriteStreamRequest) (*WriteStreamResponse, error) {
+	response, err := c.writeStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ReadStream calls hedgerow.v1.HedgerowService.ReadStream.
+func (c *hedgerowServiceClient) ReadStream(ctx context.Context, req *ReadStreamRequest) (*ReadStreamResponse, error) {
+	response, err := c.readStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// CloseStream calls hedgerow.v1.HedgerowService.CloseStream.
+func (c *hedgerowServiceClient) CloseStream(ctx context.Context, req *CloseStreamRequest) (*CloseStreamResponse, error) {
+	response, err := c.closeStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
 }
 
 // WatchMembers calls hedgerow.v1.HedgerowService.WatchMembers.
@@ -1468,6 +1631,51 @@ func (c *hedgerowServiceClient) SpillStats(ctx context.Context, req *SpillStatsR
 	return nil, err
 }
 
+// SpillOpen calls hedgerow.v1.HedgerowService.SpillOpen.
+func (c *hedgerowServiceClient) SpillOpen(ctx context.Context, req *SpillOpenRequest) (*SpillOpenResponse, error) {
+	response, err := c.spillOpen.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SpillFind calls hedgerow.v1.HedgerowService.SpillFind.
+func (c *hedgerowServiceClient) SpillFind(ctx context.Context, req *SpillFindRequest) (*SpillFindResponse, error) {
+	response, err := c.spillFind.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SpillAppend calls hedgerow.v1.HedgerowService.SpillAppend.
+func (c *hedgerowServiceClient) SpillAppend(ctx context.Context, req *SpillAppendRequest) (*SpillAppendResponse, error) {
+	response, err := c.spillAppend.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SpillFetch calls hedgerow.v1.HedgerowService.SpillFetch.
+func (c *hedgerowServiceClient) SpillFetch(ctx context.Context, req *SpillFetchRequest) (*SpillFetchResponse, error) {
+	response, err := c.spillFetch.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SpillFree calls hedgerow.v1.HedgerowService.SpillFree.
+func (c *hedgerowServiceClient) SpillFree(ctx context.Context, req *SpillFreeRequest) (*SpillFreeResponse, error) {
+	response, err := c.spillFree.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // BatchReads calls hedgerow.v1.HedgerowService.BatchReads.
 func (c *hedgerowServiceClient) BatchReads(ctx context.Context, req *BatchReadsRequest) (*connect.ServerStreamForClient[BatchReadsResponse], error) {
 	return c.batchReads.CallServerStream(ctx, connect.NewRequest(req))
@@ -1602,6 +1810,24 @@ type HedgerowServiceHandler interface {
 	// Opens a stream to the stream handlers of all members. Each member gets every message. If the stream of one member
 	// fails, its last response has the failure, and the others continue.
 	StreamBroadcast(context.Context, *connect.BidiStream[StreamBroadcastRequest, StreamBroadcastResponse]) error
+	// Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+	// these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+	//
+	// No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+	// none of its calls has been in progress for 10 seconds.
+	//
+	// - `not_supported`: the node is older than 0.7.0.
+	OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error)
+	// Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+	// batch. Send one call at a time. Safe to repeat.
+	//
+	// - `not_found`: the stream is gone. The other side may have received your messages.
+	WriteStream(context.Context, *WriteStreamRequest) (*WriteStreamResponse, error)
+	// Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+	// time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+	ReadStream(context.Context, *ReadStreamRequest) (*ReadStreamResponse, error)
+	// Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
+	CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error)
 	// Sends the list of members at once, and again after each change. A slow reader gets only the newest list.
 	WatchMembers(context.Context, *WatchMembersRequest, *connect.ServerStream[WatchMembersResponse]) error
 	// Sends each version of a key once, oldest first, also across changes of the leader. The stream may skip values that
@@ -1858,6 +2084,25 @@ type HedgerowServiceHandler interface {
 	// Returns the size, limits and losses of this node's spill stores. Fails with `not_found` if the named store does not
 	// exist.
 	SpillStats(context.Context, *SpillStatsRequest) (*SpillStatsResponse, error)
+	// Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+	// the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+	//
+	// - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+	// - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+	SpillOpen(context.Context, *SpillOpenRequest) (*SpillOpenResponse, error)
+	// Returns the size, limits and losses of an existing spill store.
+	//
+	// - `not_found`: the store was closed, has expired, or has ended with its node.
+	SpillFind(context.Context, *SpillFindRequest) (*SpillFindResponse, error)
+	// Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+	// taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+	//
+	// The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+	SpillAppend(context.Context, *SpillAppendRequest) (*SpillAppendResponse, error)
+	// Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+	SpillFetch(context.Context, *SpillFetchRequest) (*SpillFetchResponse, error)
+	// Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+	SpillFree(context.Context, *SpillFreeRequest) (*SpillFreeResponse, error)
 	// Carries many calls of Get in one request. The clients use the three batch methods by themselves.
 	//
 	// A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
@@ -2002,6 +2247,30 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		HedgerowServiceStreamBroadcastProcedure,
 		svc.StreamBroadcast,
 		connect.WithSchema(hedgerowServiceMethods.ByName("StreamBroadcast")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceOpenStreamHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceOpenStreamProcedure,
+		svc.OpenStream,
+		connect.WithSchema(hedgerowServiceMethods.ByName("OpenStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceWriteStreamHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceWriteStreamProcedure,
+		svc.WriteStream,
+		connect.WithSchema(hedgerowServiceMethods.ByName("WriteStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceReadStreamHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceReadStreamProcedure,
+		svc.ReadStream,
+		connect.WithSchema(hedgerowServiceMethods.ByName("ReadStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceCloseStreamHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceCloseStreamProcedure,
+		svc.CloseStream,
+		connect.WithSchema(hedgerowServiceMethods.ByName("CloseStream")),
 		connect.WithHandlerOptions(opts...),
 	)
 	hedgerowServiceWatchMembersHandler := connect.NewServerStreamHandlerSimple(
@@ -2238,6 +2507,36 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("SpillStats")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServiceSpillOpenHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceSpillOpenProcedure,
+		svc.SpillOpen,
+		connect.WithSchema(hedgerowServiceMethods.ByName("SpillOpen")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceSpillFindHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceSpillFindProcedure,
+		svc.SpillFind,
+		connect.WithSchema(hedgerowServiceMethods.ByName("SpillFind")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceSpillAppendHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceSpillAppendProcedure,
+		svc.SpillAppend,
+		connect.WithSchema(hedgerowServiceMethods.ByName("SpillAppend")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceSpillFetchHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceSpillFetchProcedure,
+		svc.SpillFetch,
+		connect.WithSchema(hedgerowServiceMethods.ByName("SpillFetch")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceSpillFreeHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceSpillFreeProcedure,
+		svc.SpillFree,
+		connect.WithSchema(hedgerowServiceMethods.ByName("SpillFree")),
+		connect.WithHandlerOptions(opts...),
+	)
 	hedgerowServiceBatchReadsHandler := connect.NewServerStreamHandlerSimple(
 		HedgerowServiceBatchReadsProcedure,
 		svc.BatchReads,
@@ -2322,6 +2621,14 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceStreamToLeaderHandler.ServeHTTP(w, r)
 		case HedgerowServiceStreamBroadcastProcedure:
 			hedgerowServiceStreamBroadcastHandler.ServeHTTP(w, r)
+		case HedgerowServiceOpenStreamProcedure:
+			hedgerowServiceOpenStreamHandler.ServeHTTP(w, r)
+		case HedgerowServiceWriteStreamProcedure:
+			hedgerowServiceWriteStreamHandler.ServeHTTP(w, r)
+		case HedgerowServiceReadStreamProcedure:
+			hedgerowServiceReadStreamHandler.ServeHTTP(w, r)
+		case HedgerowServiceCloseStreamProcedure:
+			hedgerowServiceCloseStreamHandler.ServeHTTP(w, r)
 		case HedgerowServiceWatchMembersProcedure:
 			hedgerowServiceWatchMembersHandler.ServeHTTP(w, r)
 		case HedgerowServiceWatchLogProcedure:
@@ -2400,6 +2707,16 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceSpillCloseHandler.ServeHTTP(w, r)
 		case HedgerowServiceSpillStatsProcedure:
 			hedgerowServiceSpillStatsHandler.ServeHTTP(w, r)
+		case HedgerowServiceSpillOpenProcedure:
+			hedgerowServiceSpillOpenHandler.ServeHTTP(w, r)
+		case HedgerowServiceSpillFindProcedure:
+			hedgerowServiceSpillFindHandler.ServeHTTP(w, r)
+		case HedgerowServiceSpillAppendProcedure:
+			hedgerowServiceSpillAppendHandler.ServeHTTP(w, r)
+		case HedgerowServiceSpillFetchProcedure:
+			hedgerowServiceSpillFetchHandler.ServeHTTP(w, r)
+		case HedgerowServiceSpillFreeProcedure:
+			hedgerowServiceSpillFreeHandler.ServeHTTP(w, r)
 		case HedgerowServiceBatchReadsProcedure:
 			hedgerowServiceBatchReadsHandler.ServeHTTP(w, r)
 		case HedgerowServiceBatchWritesProcedure:
@@ -2481,6 +2798,22 @@ func (UnimplementedHedgerowServiceHandler) StreamToLeader(context.Context, *conn
 
 func (UnimplementedHedgerowServiceHandler) StreamBroadcast(context.Context, *connect.BidiStream[StreamBroadcastRequest, StreamBroadcastResponse]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.StreamBroadcast is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.OpenStream is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) WriteStream(context.Context, *WriteStreamRequest) (*WriteStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.WriteStream is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) ReadStream(context.Context, *ReadStreamRequest) (*ReadStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.ReadStream is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.CloseStream is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) WatchMembers(context.Context, *WatchMembersRequest, *connect.ServerStream[WatchMembersResponse]) error {
@@ -2637,6 +2970,26 @@ func (UnimplementedHedgerowServiceHandler) SpillClose(context.Context, *SpillClo
 
 func (UnimplementedHedgerowServiceHandler) SpillStats(context.Context, *SpillStatsRequest) (*SpillStatsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillStats is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) SpillOpen(context.Context, *SpillOpenRequest) (*SpillOpenResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillOpen is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) SpillFind(context.Context, *SpillFindRequest) (*SpillFindResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillFind is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) SpillAppend(context.Context, *SpillAppendRequest) (*SpillAppendResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillAppend is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) SpillFetch(context.Context, *SpillFetchRequest) (*SpillFetchResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillFetch is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) SpillFree(context.Context, *SpillFreeRequest) (*SpillFreeResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillFree is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) BatchReads(context.Context, *BatchReadsRequest, *connect.ServerStream[BatchReadsResponse]) error {

@@ -90,6 +90,10 @@ const (
 	DeliveryKind_DELIVERY_KIND_BROADCAST DeliveryKind = 2
 	// A message to the owner of a key.
 	DeliveryKind_DELIVERY_KIND_KEY DeliveryKind = 3
+	// A stream to the leader.
+	DeliveryKind_DELIVERY_KIND_STREAM DeliveryKind = 4
+	// A stream to all members.
+	DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST DeliveryKind = 5
 )
 
 // Enum value maps for DeliveryKind.
@@ -99,12 +103,16 @@ var (
 		1: "DELIVERY_KIND_SEND",
 		2: "DELIVERY_KIND_BROADCAST",
 		3: "DELIVERY_KIND_KEY",
+		4: "DELIVERY_KIND_STREAM",
+		5: "DELIVERY_KIND_STREAM_BROADCAST",
 	}
 	DeliveryKind_value = map[string]int32{
-		"DELIVERY_KIND_UNSPECIFIED": 0,
-		"DELIVERY_KIND_SEND":        1,
-		"DELIVERY_KIND_BROADCAST":   2,
-		"DELIVERY_KIND_KEY":         3,
+		"DELIVERY_KIND_UNSPECIFIED":      0,
+		"DELIVERY_KIND_SEND":             1,
+		"DELIVERY_KIND_BROADCAST":        2,
+		"DELIVERY_KIND_KEY":              3,
+		"DELIVERY_KIND_STREAM":           4,
+		"DELIVERY_KIND_STREAM_BROADCAST": 5,
 	}
 )
 
@@ -3185,7 +3193,9 @@ type BroadcastResponse struct {
 	//
 	//	*BroadcastResponse_Data
 	//	*BroadcastResponse_Error
-	Outcome       isBroadcastResponse_Outcome `protobuf_oneof:"outcome"`
+	Outcome isBroadcastResponse_Outcome `protobuf_oneof:"outcome"`
+	// With `error`: Hedgerow's error code, such as `handler_failed`. An older node omits it: assume `outcome_unknown`.
+	ErrorCode     *string `protobuf:"bytes,4,opt,name=error_code,json=errorCode,proto3,oneof" json:"error_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3248,6 +3258,13 @@ func (x *BroadcastResponse) GetError() string {
 		if x, ok := x.Outcome.(*BroadcastResponse_Error); ok {
 			return x.Error
 		}
+	}
+	return ""
+}
+
+func (x *BroadcastResponse) GetErrorCode() string {
+	if x != nil && x.ErrorCode != nil {
+		return *x.ErrorCode
 	}
 	return ""
 }
@@ -3739,6 +3756,613 @@ func (x *StreamFailure) GetMessage() string {
 	return ""
 }
 
+// Messages or records, in the layout of an Arrow Binary column. An absent batch is empty.
+type ByteBatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bytes of all items, one after another.
+	Values []byte `protobuf:"bytes,1,opt,name=values,proto3" json:"values,omitempty"`
+	// One more than there are items, as 32-bit little-endian integers: item `i` is `values` from offset `i` to offset
+	// `i + 1`. The first is 0, and the last is the length of `values`. Empty if there are no items.
+	Offsets       []byte `protobuf:"bytes,2,opt,name=offsets,proto3" json:"offsets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ByteBatch) Reset() {
+	*x = ByteBatch{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ByteBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ByteBatch) ProtoMessage() {}
+
+func (x *ByteBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ByteBatch.ProtoReflect.Descriptor instead.
+func (*ByteBatch) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *ByteBatch) GetValues() []byte {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *ByteBatch) GetOffsets() []byte {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+type OpenStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Data for the handlers, maximum 16 KiB. The node adds an `id` if there is none.
+	Metadata map[string]string `protobuf:"bytes,1,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Present: the stream goes to all members. Absent: to the leader.
+	Members       *StreamMembers `protobuf:"bytes,2,opt,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenStreamRequest) Reset() {
+	*x = OpenStreamRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenStreamRequest) ProtoMessage() {}
+
+func (x *OpenStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenStreamRequest.ProtoReflect.Descriptor instead.
+func (*OpenStreamRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *OpenStreamRequest) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *OpenStreamRequest) GetMembers() *StreamMembers {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// The members that get a stream.
+type StreamMembers struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Leaves out the called node.
+	SkipSelf bool `protobuf:"varint,1,opt,name=skip_self,json=skipSelf,proto3" json:"skip_self,omitempty"`
+	// Addresses of the members. Addresses of unknown members are ignored. Empty: all members.
+	OnlySendTo    []string `protobuf:"bytes,2,rep,name=only_send_to,json=onlySendTo,proto3" json:"only_send_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamMembers) Reset() {
+	*x = StreamMembers{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamMembers) ProtoMessage() {}
+
+func (x *StreamMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamMembers.ProtoReflect.Descriptor instead.
+func (*StreamMembers) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *StreamMembers) GetSkipSelf() bool {
+	if x != nil {
+		return x.SkipSelf
+	}
+	return false
+}
+
+func (x *StreamMembers) GetOnlySendTo() []string {
+	if x != nil {
+		return x.OnlySendTo
+	}
+	return nil
+}
+
+type OpenStreamResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the stream, for its other calls.
+	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	// Maximum bytes of a message.
+	MaxMessageBytes uint32 `protobuf:"varint,2,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *OpenStreamResponse) Reset() {
+	*x = OpenStreamResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenStreamResponse) ProtoMessage() {}
+
+func (x *OpenStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenStreamResponse.ProtoReflect.Descriptor instead.
+func (*OpenStreamResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *OpenStreamResponse) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *OpenStreamResponse) GetMaxMessageBytes() uint32 {
+	if x != nil {
+		return x.MaxMessageBytes
+	}
+	return 0
+}
+
+type WriteStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// OpenStreamResponse.stream, or DeliveredStream.id.
+	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	// Number of this batch: 1 for the first, and one more after each that was accepted.
+	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// Values and offsets together have at most 1 MiB, unless there is only one message.
+	Messages *ByteBatch `protobuf:"bytes,3,opt,name=messages,proto3" json:"messages,omitempty"`
+	// Whether these are the last messages. A handler does not set this: its DeliveryResult ends the stream.
+	End           bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteStreamRequest) Reset() {
+	*x = WriteStreamRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteStreamRequest) ProtoMessage() {}
+
+func (x *WriteStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteStreamRequest.ProtoReflect.Descriptor instead.
+func (*WriteStreamRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *WriteStreamRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *WriteStreamRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *WriteStreamRequest) GetMessages() *ByteBatch {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *WriteStreamRequest) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+type WriteStreamResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the node has the batch. If neither field is set, send the same request again.
+	Accepted bool `protobuf:"varint,1,opt,name=accepted,proto3" json:"accepted,omitempty"`
+	// Whether the other side takes no more messages. ReadStream has the reason.
+	Closed        bool `protobuf:"varint,2,opt,name=closed,proto3" json:"closed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteStreamResponse) Reset() {
+	*x = WriteStreamResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteStreamResponse) ProtoMessage() {}
+
+func (x *WriteStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteStreamResponse.ProtoReflect.Descriptor instead.
+func (*WriteStreamResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *WriteStreamResponse) GetAccepted() bool {
+	if x != nil {
+		return x.Accepted
+	}
+	return false
+}
+
+func (x *WriteStreamResponse) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+type ReadStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// OpenStreamResponse.stream, or DeliveredStream.id.
+	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	// Number of the response: 1 for the first, and one more after each that you have received, even an empty one.
+	// 0 only keeps the stream alive, and gets an empty response at once.
+	Sequence      uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadStreamRequest) Reset() {
+	*x = ReadStreamRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadStreamRequest) ProtoMessage() {}
+
+func (x *ReadStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadStreamRequest.ProtoReflect.Descriptor instead.
+func (*ReadStreamRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *ReadStreamRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+func (x *ReadStreamRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+type ReadStreamResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The messages: together at most 1 MiB and one more message. Empty if none came in time.
+	Parts []*StreamPart `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	// Whether nothing follows these parts. Without `failure`, you have all messages of the other side.
+	End bool `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	// With `end`: why the stream failed.
+	Failure       *StreamFailure `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadStreamResponse) Reset() {
+	*x = ReadStreamResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadStreamResponse) ProtoMessage() {}
+
+func (x *ReadStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadStreamResponse.ProtoReflect.Descriptor instead.
+func (*ReadStreamResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *ReadStreamResponse) GetParts() []*StreamPart {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *ReadStreamResponse) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+func (x *ReadStreamResponse) GetFailure() *StreamFailure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+// Consecutive messages of one sender.
+type StreamPart struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the replies to a stream to all members: the address of the member. Otherwise empty.
+	Node     string     `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Messages *ByteBatch `protobuf:"bytes,2,opt,name=messages,proto3" json:"messages,omitempty"`
+	// Why this member's stream failed after these messages. The other members continue.
+	Failure       *StreamFailure `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamPart) Reset() {
+	*x = StreamPart{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamPart) ProtoMessage() {}
+
+func (x *StreamPart) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamPart.ProtoReflect.Descriptor instead.
+func (*StreamPart) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *StreamPart) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *StreamPart) GetMessages() *ByteBatch {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *StreamPart) GetFailure() *StreamFailure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+type CloseStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// OpenStreamResponse.stream.
+	Stream        string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CloseStreamRequest) Reset() {
+	*x = CloseStreamRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CloseStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CloseStreamRequest) ProtoMessage() {}
+
+func (x *CloseStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CloseStreamRequest.ProtoReflect.Descriptor instead.
+func (*CloseStreamRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *CloseStreamRequest) GetStream() string {
+	if x != nil {
+		return x.Stream
+	}
+	return ""
+}
+
+type CloseStreamResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CloseStreamResponse) Reset() {
+	*x = CloseStreamResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CloseStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CloseStreamResponse) ProtoMessage() {}
+
+func (x *CloseStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CloseStreamResponse.ProtoReflect.Descriptor instead.
+func (*CloseStreamResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+}
+
 type WatchLogRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -3753,7 +4377,7 @@ type WatchLogRequest struct {
 
 func (x *WatchLogRequest) Reset() {
 	*x = WatchLogRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +4389,7 @@ func (x *WatchLogRequest) String() string {
 func (*WatchLogRequest) ProtoMessage() {}
 
 func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +4402,7 @@ func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogRequest.ProtoReflect.Descriptor instead.
 func (*WatchLogRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{50}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WatchLogRequest) GetKey() string {
@@ -3812,7 +4436,7 @@ type WatchLogResponse struct {
 
 func (x *WatchLogResponse) Reset() {
 	*x = WatchLogResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +4448,7 @@ func (x *WatchLogResponse) String() string {
 func (*WatchLogResponse) ProtoMessage() {}
 
 func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +4461,7 @@ func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogResponse.ProtoReflect.Descriptor instead.
 func (*WatchLogResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{51}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WatchLogResponse) GetEntry() *Entry {
@@ -3864,7 +4488,7 @@ type WatchPrefixRequest struct {
 
 func (x *WatchPrefixRequest) Reset() {
 	*x = WatchPrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3876,7 +4500,7 @@ func (x *WatchPrefixRequest) String() string {
 func (*WatchPrefixRequest) ProtoMessage() {}
 
 func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3889,7 +4513,7 @@ func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixRequest.ProtoReflect.Descriptor instead.
 func (*WatchPrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{52}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WatchPrefixRequest) GetPrefix() string {
@@ -3943,7 +4567,7 @@ type WatchPrefixResponse struct {
 
 func (x *WatchPrefixResponse) Reset() {
 	*x = WatchPrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3955,7 +4579,7 @@ func (x *WatchPrefixResponse) String() string {
 func (*WatchPrefixResponse) ProtoMessage() {}
 
 func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3968,7 +4592,7 @@ func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixResponse.ProtoReflect.Descriptor instead.
 func (*WatchPrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WatchPrefixResponse) GetEntries() []*Entry {
@@ -4031,7 +4655,7 @@ type PublishRequest struct {
 
 func (x *PublishRequest) Reset() {
 	*x = PublishRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4043,7 +4667,7 @@ func (x *PublishRequest) String() string {
 func (*PublishRequest) ProtoMessage() {}
 
 func (x *PublishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4056,7 +4680,7 @@ func (x *PublishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishRequest.ProtoReflect.Descriptor instead.
 func (*PublishRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PublishRequest) GetMessages() []*TopicMessage {
@@ -4092,7 +4716,7 @@ type TopicMessage struct {
 
 func (x *TopicMessage) Reset() {
 	*x = TopicMessage{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4104,7 +4728,7 @@ func (x *TopicMessage) String() string {
 func (*TopicMessage) ProtoMessage() {}
 
 func (x *TopicMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4117,7 +4741,7 @@ func (x *TopicMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicMessage.ProtoReflect.Descriptor instead.
 func (*TopicMessage) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *TopicMessage) GetTopic() string {
@@ -4142,7 +4766,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4154,7 +4778,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4167,7 +4791,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
 }
 
 type SubscribeRequest struct {
@@ -4181,7 +4805,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4193,7 +4817,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4206,7 +4830,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SubscribeRequest) GetTopic() string {
@@ -4235,7 +4859,7 @@ type SubscribeResponse struct {
 
 func (x *SubscribeResponse) Reset() {
 	*x = SubscribeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4871,7 @@ func (x *SubscribeResponse) String() string {
 func (*SubscribeResponse) ProtoMessage() {}
 
 func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4884,7 @@ func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeResponse.ProtoReflect.Descriptor instead.
 func (*SubscribeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SubscribeResponse) GetGap() bool {
@@ -4287,7 +4911,7 @@ type WatchFeedRequest struct {
 
 func (x *WatchFeedRequest) Reset() {
 	*x = WatchFeedRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4299,7 +4923,7 @@ func (x *WatchFeedRequest) String() string {
 func (*WatchFeedRequest) ProtoMessage() {}
 
 func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4312,7 +4936,7 @@ func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchFeedRequest.ProtoReflect.Descriptor instead.
 func (*WatchFeedRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *WatchFeedRequest) GetAdd() []*FeedItem {
@@ -4342,7 +4966,7 @@ type WatchFeedResponse struct {
 
 func (x *WatchFeedResponse) Reset() {
 	*x = WatchFeedResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4354,7 +4978,7 @@ func (x *WatchFeedResponse) String() string {
 func (*WatchFeedResponse) ProtoMessage() {}
 
 func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4367,7 +4991,7 @@ func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchFeedResponse.ProtoReflect.Descriptor instead.
 func (*WatchFeedResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *WatchFeedResponse) GetIds() []uint32 {
@@ -4492,7 +5116,7 @@ type FeedItemsOpened struct {
 
 func (x *FeedItemsOpened) Reset() {
 	*x = FeedItemsOpened{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4504,7 +5128,7 @@ func (x *FeedItemsOpened) String() string {
 func (*FeedItemsOpened) ProtoMessage() {}
 
 func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4517,7 +5141,7 @@ func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedItemsOpened.ProtoReflect.Descriptor instead.
 func (*FeedItemsOpened) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
 }
 
 // The error with which an item's own stream would have ended.
@@ -4531,7 +5155,7 @@ type FeedFailure struct {
 
 func (x *FeedFailure) Reset() {
 	*x = FeedFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4543,7 +5167,7 @@ func (x *FeedFailure) String() string {
 func (*FeedFailure) ProtoMessage() {}
 
 func (x *FeedFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4556,7 +5180,7 @@ func (x *FeedFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedFailure.ProtoReflect.Descriptor instead.
 func (*FeedFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *FeedFailure) GetMessage() string {
@@ -4594,7 +5218,7 @@ type FeedItem struct {
 
 func (x *FeedItem) Reset() {
 	*x = FeedItem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4606,7 +5230,7 @@ func (x *FeedItem) String() string {
 func (*FeedItem) ProtoMessage() {}
 
 func (x *FeedItem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4619,7 +5243,7 @@ func (x *FeedItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedItem.ProtoReflect.Descriptor instead.
 func (*FeedItem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *FeedItem) GetId() uint32 {
@@ -4699,7 +5323,7 @@ type ChangeFeedRequest struct {
 
 func (x *ChangeFeedRequest) Reset() {
 	*x = ChangeFeedRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4711,7 +5335,7 @@ func (x *ChangeFeedRequest) String() string {
 func (*ChangeFeedRequest) ProtoMessage() {}
 
 func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4724,7 +5348,7 @@ func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeFeedRequest.ProtoReflect.Descriptor instead.
 func (*ChangeFeedRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ChangeFeedRequest) GetFeed() string {
@@ -4756,7 +5380,7 @@ type ChangeFeedResponse struct {
 
 func (x *ChangeFeedResponse) Reset() {
 	*x = ChangeFeedResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4768,7 +5392,7 @@ func (x *ChangeFeedResponse) String() string {
 func (*ChangeFeedResponse) ProtoMessage() {}
 
 func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4781,7 +5405,7 @@ func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeFeedResponse.ProtoReflect.Descriptor instead.
 func (*ChangeFeedResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
 }
 
 type HoldLockRequest struct {
@@ -4804,7 +5428,7 @@ type HoldLockRequest struct {
 
 func (x *HoldLockRequest) Reset() {
 	*x = HoldLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4816,7 +5440,7 @@ func (x *HoldLockRequest) String() string {
 func (*HoldLockRequest) ProtoMessage() {}
 
 func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4829,7 +5453,7 @@ func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockRequest.ProtoReflect.Descriptor instead.
 func (*HoldLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *HoldLockRequest) GetName() string {
@@ -4883,7 +5507,7 @@ type HoldLockResponse struct {
 
 func (x *HoldLockResponse) Reset() {
 	*x = HoldLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4895,7 +5519,7 @@ func (x *HoldLockResponse) String() string {
 func (*HoldLockResponse) ProtoMessage() {}
 
 func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4908,7 +5532,7 @@ func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockResponse.ProtoReflect.Descriptor instead.
 func (*HoldLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *HoldLockResponse) GetToken() string {
@@ -4945,7 +5569,7 @@ type HoldSemaphoreRequest struct {
 
 func (x *HoldSemaphoreRequest) Reset() {
 	*x = HoldSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5581,7 @@ func (x *HoldSemaphoreRequest) String() string {
 func (*HoldSemaphoreRequest) ProtoMessage() {}
 
 func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5594,7 @@ func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *HoldSemaphoreRequest) GetName() string {
@@ -5023,7 +5647,7 @@ type HoldSemaphoreResponse struct {
 
 func (x *HoldSemaphoreResponse) Reset() {
 	*x = HoldSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5035,7 +5659,7 @@ func (x *HoldSemaphoreResponse) String() string {
 func (*HoldSemaphoreResponse) ProtoMessage() {}
 
 func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5048,7 +5672,7 @@ func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *HoldSemaphoreResponse) GetOwner() string {
@@ -5075,7 +5699,7 @@ type KeepHoldRequest struct {
 
 func (x *KeepHoldRequest) Reset() {
 	*x = KeepHoldRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5087,7 +5711,7 @@ func (x *KeepHoldRequest) String() string {
 func (*KeepHoldRequest) ProtoMessage() {}
 
 func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5100,7 +5724,7 @@ func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldRequest.ProtoReflect.Descriptor instead.
 func (*KeepHoldRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *KeepHoldRequest) GetHold() string {
@@ -5121,7 +5745,7 @@ type KeepHoldResponse struct {
 
 func (x *KeepHoldResponse) Reset() {
 	*x = KeepHoldResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5133,7 +5757,7 @@ func (x *KeepHoldResponse) String() string {
 func (*KeepHoldResponse) ProtoMessage() {}
 
 func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5146,7 +5770,7 @@ func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldResponse.ProtoReflect.Descriptor instead.
 func (*KeepHoldResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *KeepHoldResponse) GetLease() *durationpb.Duration {
@@ -5180,7 +5804,7 @@ type AcquireLockRequest struct {
 
 func (x *AcquireLockRequest) Reset() {
 	*x = AcquireLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5192,7 +5816,7 @@ func (x *AcquireLockRequest) String() string {
 func (*AcquireLockRequest) ProtoMessage() {}
 
 func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5205,7 +5829,7 @@ func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockRequest.ProtoReflect.Descriptor instead.
 func (*AcquireLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AcquireLockRequest) GetName() string {
@@ -5271,7 +5895,7 @@ type AcquireLockResponse struct {
 
 func (x *AcquireLockResponse) Reset() {
 	*x = AcquireLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5283,7 +5907,7 @@ func (x *AcquireLockResponse) String() string {
 func (*AcquireLockResponse) ProtoMessage() {}
 
 func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5296,7 +5920,7 @@ func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockResponse.ProtoReflect.Descriptor instead.
 func (*AcquireLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AcquireLockResponse) GetToken() string {
@@ -5324,7 +5948,7 @@ type ReleaseLockRequest struct {
 
 func (x *ReleaseLockRequest) Reset() {
 	*x = ReleaseLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5336,7 +5960,7 @@ func (x *ReleaseLockRequest) String() string {
 func (*ReleaseLockRequest) ProtoMessage() {}
 
 func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5349,7 +5973,7 @@ func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ReleaseLockRequest) GetName() string {
@@ -5376,7 +6000,7 @@ type ReleaseLockResponse struct {
 
 func (x *ReleaseLockResponse) Reset() {
 	*x = ReleaseLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5388,7 +6012,7 @@ func (x *ReleaseLockResponse) String() string {
 func (*ReleaseLockResponse) ProtoMessage() {}
 
 func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5401,7 +6025,7 @@ func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ReleaseLockResponse) GetReleased() bool {
@@ -5439,7 +6063,7 @@ type AcquireSemaphoreRequest struct {
 
 func (x *AcquireSemaphoreRequest) Reset() {
 	*x = AcquireSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5451,7 +6075,7 @@ func (x *AcquireSemaphoreRequest) String() string {
 func (*AcquireSemaphoreRequest) ProtoMessage() {}
 
 func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5464,7 +6088,7 @@ func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *AcquireSemaphoreRequest) GetName() string {
@@ -5529,7 +6153,7 @@ type AcquireSemaphoreResponse struct {
 
 func (x *AcquireSemaphoreResponse) Reset() {
 	*x = AcquireSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5541,7 +6165,7 @@ func (x *AcquireSemaphoreResponse) String() string {
 func (*AcquireSemaphoreResponse) ProtoMessage() {}
 
 func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5554,7 +6178,7 @@ func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *AcquireSemaphoreResponse) GetOwner() string {
@@ -5585,7 +6209,7 @@ type ReleaseSemaphoreRequest struct {
 
 func (x *ReleaseSemaphoreRequest) Reset() {
 	*x = ReleaseSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5597,7 +6221,7 @@ func (x *ReleaseSemaphoreRequest) String() string {
 func (*ReleaseSemaphoreRequest) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5610,7 +6234,7 @@ func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ReleaseSemaphoreRequest) GetName() string {
@@ -5644,7 +6268,7 @@ type ReleaseSemaphoreResponse struct {
 
 func (x *ReleaseSemaphoreResponse) Reset() {
 	*x = ReleaseSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5656,7 +6280,7 @@ func (x *ReleaseSemaphoreResponse) String() string {
 func (*ReleaseSemaphoreResponse) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5669,7 +6293,7 @@ func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ReleaseSemaphoreResponse) GetReleased() bool {
@@ -5689,7 +6313,7 @@ type CancelWaitRequest struct {
 
 func (x *CancelWaitRequest) Reset() {
 	*x = CancelWaitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5701,7 +6325,7 @@ func (x *CancelWaitRequest) String() string {
 func (*CancelWaitRequest) ProtoMessage() {}
 
 func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5714,7 +6338,7 @@ func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitRequest.ProtoReflect.Descriptor instead.
 func (*CancelWaitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CancelWaitRequest) GetWaitId() string {
@@ -5732,7 +6356,7 @@ type CancelWaitResponse struct {
 
 func (x *CancelWaitResponse) Reset() {
 	*x = CancelWaitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5744,7 +6368,7 @@ func (x *CancelWaitResponse) String() string {
 func (*CancelWaitResponse) ProtoMessage() {}
 
 func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5757,7 +6381,7 @@ func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitResponse.ProtoReflect.Descriptor instead.
 func (*CancelWaitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
 }
 
 type ClaimsRequest struct {
@@ -5770,7 +6394,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5782,7 +6406,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5795,7 +6419,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ClaimsRequest) GetName() string {
@@ -5821,7 +6445,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5833,7 +6457,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5846,7 +6470,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ClaimsResponse) GetLeaseLeft() *durationpb.Duration {
@@ -5902,7 +6526,7 @@ type ClaimStatus struct {
 
 func (x *ClaimStatus) Reset() {
 	*x = ClaimStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5914,7 +6538,7 @@ func (x *ClaimStatus) String() string {
 func (*ClaimStatus) ProtoMessage() {}
 
 func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5927,7 +6551,7 @@ func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimStatus.ProtoReflect.Descriptor instead.
 func (*ClaimStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ClaimStatus) GetName() string {
@@ -6007,7 +6631,7 @@ type Claimant struct {
 
 func (x *Claimant) Reset() {
 	*x = Claimant{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6019,7 +6643,7 @@ func (x *Claimant) String() string {
 func (*Claimant) ProtoMessage() {}
 
 func (x *Claimant) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6032,7 +6656,7 @@ func (x *Claimant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claimant.ProtoReflect.Descriptor instead.
 func (*Claimant) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Claimant) GetNode() string {
@@ -6088,7 +6712,7 @@ type RevokeLockRequest struct {
 
 func (x *RevokeLockRequest) Reset() {
 	*x = RevokeLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6100,7 +6724,7 @@ func (x *RevokeLockRequest) String() string {
 func (*RevokeLockRequest) ProtoMessage() {}
 
 func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6113,7 +6737,7 @@ func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockRequest.ProtoReflect.Descriptor instead.
 func (*RevokeLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RevokeLockRequest) GetName() string {
@@ -6142,7 +6766,7 @@ type RevokeLockResponse struct {
 
 func (x *RevokeLockResponse) Reset() {
 	*x = RevokeLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6778,7 @@ func (x *RevokeLockResponse) String() string {
 func (*RevokeLockResponse) ProtoMessage() {}
 
 func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6791,7 @@ func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockResponse.ProtoReflect.Descriptor instead.
 func (*RevokeLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RevokeLockResponse) GetHolder() *Claimant {
@@ -6196,7 +6820,7 @@ type RevokePermitRequest struct {
 
 func (x *RevokePermitRequest) Reset() {
 	*x = RevokePermitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6208,7 +6832,7 @@ func (x *RevokePermitRequest) String() string {
 func (*RevokePermitRequest) ProtoMessage() {}
 
 func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6221,7 +6845,7 @@ func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RevokePermitRequest) GetName() string {
@@ -6250,7 +6874,7 @@ type RevokePermitResponse struct {
 
 func (x *RevokePermitResponse) Reset() {
 	*x = RevokePermitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6262,7 +6886,7 @@ func (x *RevokePermitResponse) String() string {
 func (*RevokePermitResponse) ProtoMessage() {}
 
 func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6275,7 +6899,7 @@ func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RevokePermitResponse) GetHolder() *Claimant {
@@ -6305,7 +6929,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6317,7 +6941,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6330,7 +6954,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -6361,7 +6985,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6373,7 +6997,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6386,7 +7010,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *StepDownResponse) GetFormer() string {
@@ -6418,7 +7042,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6430,7 +7054,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6443,7 +7067,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 type ShardsResponse struct {
@@ -6458,7 +7082,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6470,7 +7094,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6483,7 +7107,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ShardsResponse) GetShards() uint32 {
@@ -6513,7 +7137,7 @@ type ShardOwner struct {
 
 func (x *ShardOwner) Reset() {
 	*x = ShardOwner{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6525,7 +7149,7 @@ func (x *ShardOwner) String() string {
 func (*ShardOwner) ProtoMessage() {}
 
 func (x *ShardOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6538,7 +7162,7 @@ func (x *ShardOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwner.ProtoReflect.Descriptor instead.
 func (*ShardOwner) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ShardOwner) GetAddress() string {
@@ -6563,7 +7187,7 @@ type StatePrefixesRequest struct {
 
 func (x *StatePrefixesRequest) Reset() {
 	*x = StatePrefixesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6575,7 +7199,7 @@ func (x *StatePrefixesRequest) String() string {
 func (*StatePrefixesRequest) ProtoMessage() {}
 
 func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6588,7 +7212,7 @@ func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesRequest.ProtoReflect.Descriptor instead.
 func (*StatePrefixesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 type StatePrefixesResponse struct {
@@ -6601,7 +7225,7 @@ type StatePrefixesResponse struct {
 
 func (x *StatePrefixesResponse) Reset() {
 	*x = StatePrefixesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6613,7 +7237,7 @@ func (x *StatePrefixesResponse) String() string {
 func (*StatePrefixesResponse) ProtoMessage() {}
 
 func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6626,7 +7250,7 @@ func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesResponse.ProtoReflect.Descriptor instead.
 func (*StatePrefixesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *StatePrefixesResponse) GetPrefixes() []string {
@@ -6647,7 +7271,7 @@ type AddStatePrefixRequest struct {
 
 func (x *AddStatePrefixRequest) Reset() {
 	*x = AddStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +7283,7 @@ func (x *AddStatePrefixRequest) String() string {
 func (*AddStatePrefixRequest) ProtoMessage() {}
 
 func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +7296,7 @@ func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *AddStatePrefixRequest) GetPrefix() string {
@@ -6699,7 +7323,7 @@ type AddStatePrefixResponse struct {
 
 func (x *AddStatePrefixResponse) Reset() {
 	*x = AddStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6711,7 +7335,7 @@ func (x *AddStatePrefixResponse) String() string {
 func (*AddStatePrefixResponse) ProtoMessage() {}
 
 func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6724,7 +7348,7 @@ func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *AddStatePrefixResponse) GetAdded() bool {
@@ -6743,7 +7367,7 @@ type RemoveStatePrefixRequest struct {
 
 func (x *RemoveStatePrefixRequest) Reset() {
 	*x = RemoveStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6755,7 +7379,7 @@ func (x *RemoveStatePrefixRequest) String() string {
 func (*RemoveStatePrefixRequest) ProtoMessage() {}
 
 func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6768,7 +7392,7 @@ func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *RemoveStatePrefixRequest) GetPrefix() string {
@@ -6786,7 +7410,7 @@ type RemoveStatePrefixResponse struct {
 
 func (x *RemoveStatePrefixResponse) Reset() {
 	*x = RemoveStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6798,7 +7422,7 @@ func (x *RemoveStatePrefixResponse) String() string {
 func (*RemoveStatePrefixResponse) ProtoMessage() {}
 
 func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6811,7 +7435,7 @@ func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 type AlarmCountsRequest struct {
@@ -6822,7 +7446,7 @@ type AlarmCountsRequest struct {
 
 func (x *AlarmCountsRequest) Reset() {
 	*x = AlarmCountsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6834,7 +7458,7 @@ func (x *AlarmCountsRequest) String() string {
 func (*AlarmCountsRequest) ProtoMessage() {}
 
 func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6847,7 +7471,7 @@ func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmCountsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 type AlarmCountsResponse struct {
@@ -6862,7 +7486,7 @@ type AlarmCountsResponse struct {
 
 func (x *AlarmCountsResponse) Reset() {
 	*x = AlarmCountsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6874,7 +7498,7 @@ func (x *AlarmCountsResponse) String() string {
 func (*AlarmCountsResponse) ProtoMessage() {}
 
 func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6887,7 +7511,7 @@ func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmCountsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AlarmCountsResponse) GetPrefixes() []*PrefixAlarms {
@@ -6923,7 +7547,7 @@ type PrefixAlarms struct {
 
 func (x *PrefixAlarms) Reset() {
 	*x = PrefixAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6935,7 +7559,7 @@ func (x *PrefixAlarms) String() string {
 func (*PrefixAlarms) ProtoMessage() {}
 
 func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6948,7 +7572,7 @@ func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrefixAlarms.ProtoReflect.Descriptor instead.
 func (*PrefixAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PrefixAlarms) GetPrefix() string {
@@ -7002,7 +7626,7 @@ type LateAlarmCause struct {
 
 func (x *LateAlarmCause) Reset() {
 	*x = LateAlarmCause{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7014,7 +7638,7 @@ func (x *LateAlarmCause) String() string {
 func (*LateAlarmCause) ProtoMessage() {}
 
 func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7027,7 +7651,7 @@ func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LateAlarmCause.ProtoReflect.Descriptor instead.
 func (*LateAlarmCause) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *LateAlarmCause) GetText() string {
@@ -7074,7 +7698,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7086,7 +7710,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7099,7 +7723,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *AlarmsRequest) GetPrefix() string {
@@ -7142,7 +7766,7 @@ type AlarmsResponse struct {
 
 func (x *AlarmsResponse) Reset() {
 	*x = AlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7154,7 +7778,7 @@ func (x *AlarmsResponse) String() string {
 func (*AlarmsResponse) ProtoMessage() {}
 
 func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7167,7 +7791,7 @@ func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *AlarmsResponse) GetAlarms() []*AlarmStatus {
@@ -7202,7 +7826,7 @@ type AlarmStatus struct {
 
 func (x *AlarmStatus) Reset() {
 	*x = AlarmStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7214,7 +7838,7 @@ func (x *AlarmStatus) String() string {
 func (*AlarmStatus) ProtoMessage() {}
 
 func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7227,7 +7851,7 @@ func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmStatus.ProtoReflect.Descriptor instead.
 func (*AlarmStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AlarmStatus) GetKey() string {
@@ -7277,7 +7901,7 @@ type RetryAlarmsRequest struct {
 
 func (x *RetryAlarmsRequest) Reset() {
 	*x = RetryAlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7289,7 +7913,7 @@ func (x *RetryAlarmsRequest) String() string {
 func (*RetryAlarmsRequest) ProtoMessage() {}
 
 func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7302,7 +7926,7 @@ func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsRequest.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RetryAlarmsRequest) GetPrefix() string {
@@ -7331,7 +7955,7 @@ type RetryAlarmsResponse struct {
 
 func (x *RetryAlarmsResponse) Reset() {
 	*x = RetryAlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7343,7 +7967,7 @@ func (x *RetryAlarmsResponse) String() string {
 func (*RetryAlarmsResponse) ProtoMessage() {}
 
 func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7356,7 +7980,7 @@ func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsResponse.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RetryAlarmsResponse) GetRetried() uint32 {
@@ -7381,7 +8005,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7393,7 +8017,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7406,7 +8030,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 type SchedulesResponse struct {
@@ -7419,7 +8043,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7431,7 +8055,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7444,7 +8068,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -7479,7 +8103,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7491,7 +8115,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7504,7 +8128,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -7589,7 +8213,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7601,7 +8225,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7614,7 +8238,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -7683,7 +8307,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7695,7 +8319,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7708,7 +8332,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -7728,7 +8352,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7740,7 +8364,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7753,7 +8377,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -7773,7 +8397,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7785,7 +8409,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7798,7 +8422,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -7818,7 +8442,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7830,7 +8454,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7843,7 +8467,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -7863,7 +8487,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7875,7 +8499,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7888,7 +8512,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -7908,7 +8532,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7920,7 +8544,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7933,7 +8557,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -7953,7 +8577,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7965,7 +8589,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7978,7 +8602,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -7998,7 +8622,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8010,7 +8634,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8023,7 +8647,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -8043,7 +8667,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8055,7 +8679,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8068,7 +8692,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -8086,7 +8710,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8098,7 +8722,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8111,7 +8735,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 type AcquireRunRequest struct {
@@ -8146,7 +8770,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8158,7 +8782,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8171,7 +8795,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -8272,7 +8896,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8284,7 +8908,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8297,7 +8921,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -8354,7 +8978,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8366,7 +8990,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8379,7 +9003,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -8409,7 +9033,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8421,7 +9045,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8434,7 +9058,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -8469,7 +9093,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8481,7 +9105,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8494,7 +9118,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -8535,7 +9159,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8547,7 +9171,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8560,7 +9184,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -8585,7 +9209,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8597,7 +9221,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8610,7 +9234,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -8648,7 +9272,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8660,7 +9284,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8673,7 +9297,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -8712,7 +9336,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8724,7 +9348,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8737,7 +9361,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -8783,14 +9407,23 @@ type SpillStatus struct {
 	// Number of records whose node is known to be gone.
 	Lost uint64 `protobuf:"varint,10,opt,name=lost,proto3" json:"lost,omitempty"`
 	// Number of records whose node is known not to respond.
-	OutOfReach    uint64 `protobuf:"varint,11,opt,name=out_of_reach,json=outOfReach,proto3" json:"out_of_reach,omitempty"`
+	OutOfReach uint64 `protobuf:"varint,11,opt,name=out_of_reach,json=outOfReach,proto3" json:"out_of_reach,omitempty"`
+	// Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`. An older node
+	// omits this field and the following ones.
+	Handle *string `protobuf:"bytes,12,opt,name=handle,proto3,oneof" json:"handle,omitempty"`
+	// Maximum bytes of a record.
+	MaxRecordBytes *uint32 `protobuf:"varint,13,opt,name=max_record_bytes,json=maxRecordBytes,proto3,oneof" json:"max_record_bytes,omitempty"`
+	// Bytes of memory that the store uses on its node.
+	MemoryUsed *uint64 `protobuf:"varint,14,opt,name=memory_used,json=memoryUsed,proto3,oneof" json:"memory_used,omitempty"`
+	// Bytes of disk that the store uses on its node.
+	DiskUsed      *uint64 `protobuf:"varint,15,opt,name=disk_used,json=diskUsed,proto3,oneof" json:"disk_used,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8802,7 +9435,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8815,7 +9448,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -8895,18 +9528,48 @@ func (x *SpillStatus) GetOutOfReach() uint64 {
 	return 0
 }
 
+func (x *SpillStatus) GetHandle() string {
+	if x != nil && x.Handle != nil {
+		return *x.Handle
+	}
+	return ""
+}
+
+func (x *SpillStatus) GetMaxRecordBytes() uint32 {
+	if x != nil && x.MaxRecordBytes != nil {
+		return *x.MaxRecordBytes
+	}
+	return 0
+}
+
+func (x *SpillStatus) GetMemoryUsed() uint64 {
+	if x != nil && x.MemoryUsed != nil {
+		return *x.MemoryUsed
+	}
+	return 0
+}
+
+func (x *SpillStatus) GetDiskUsed() uint64 {
+	if x != nil && x.DiskUsed != nil {
+		return *x.DiskUsed
+	}
+	return 0
+}
+
 type SpillTier struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Records uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
 	// Total bytes of the records.
-	Bytes         uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// Number of the segments that hold the records. An older node omits it.
+	Segments      *uint32 `protobuf:"varint,3,opt,name=segments,proto3,oneof" json:"segments,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8918,7 +9581,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8931,7 +9594,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -8948,6 +9611,13 @@ func (x *SpillTier) GetBytes() uint64 {
 	return 0
 }
 
+func (x *SpillTier) GetSegments() uint32 {
+	if x != nil && x.Segments != nil {
+		return *x.Segments
+	}
+	return 0
+}
+
 type SpillReadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -8959,7 +9629,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8971,7 +9641,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8984,7 +9654,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -9012,7 +9682,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9024,7 +9694,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9037,7 +9707,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -9063,7 +9733,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9075,7 +9745,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9088,7 +9758,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -9106,7 +9776,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9118,7 +9788,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9131,7 +9801,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 type SpillStatsRequest struct {
@@ -9144,7 +9814,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9156,7 +9826,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9169,7 +9839,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -9188,7 +9858,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9200,7 +9870,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9213,7 +9883,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -9221,6 +9891,508 @@ func (x *SpillStatsResponse) GetStores() []*SpillStatus {
 		return x.Stores
 	}
 	return nil
+}
+
+type SpillOpenRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// If you omit a limit, an existing store keeps its limit, and a new store gets the node's default.
+	Limits        *SpillLimits `protobuf:"bytes,2,opt,name=limits,proto3" json:"limits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillOpenRequest) Reset() {
+	*x = SpillOpenRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillOpenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillOpenRequest) ProtoMessage() {}
+
+func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
+func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+}
+
+func (x *SpillOpenRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SpillOpenRequest) GetLimits() *SpillLimits {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+type SpillOpenResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Store         *SpillStatus           `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillOpenResponse) Reset() {
+	*x = SpillOpenResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillOpenResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillOpenResponse) ProtoMessage() {}
+
+func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
+func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+}
+
+func (x *SpillOpenResponse) GetStore() *SpillStatus {
+	if x != nil {
+		return x.Store
+	}
+	return nil
+}
+
+type SpillFindRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A handle, or the name of a store of the called node.
+	Store         string `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillFindRequest) Reset() {
+	*x = SpillFindRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillFindRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillFindRequest) ProtoMessage() {}
+
+func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
+func (*SpillFindRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+}
+
+func (x *SpillFindRequest) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+type SpillFindResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Store         *SpillStatus           `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillFindResponse) Reset() {
+	*x = SpillFindResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillFindResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillFindResponse) ProtoMessage() {}
+
+func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
+func (*SpillFindResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+}
+
+func (x *SpillFindResponse) GetStore() *SpillStatus {
+	if x != nil {
+		return x.Store
+	}
+	return nil
+}
+
+type SpillAppendRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// SpillStatus.handle.
+	Handle string `protobuf:"bytes,1,opt,name=handle,proto3" json:"handle,omitempty"`
+	// Number of the writer. To get one, send 0 and no records. A store remembers the 10,000 writers that called last.
+	Writer uint64 `protobuf:"varint,2,opt,name=writer,proto3" json:"writer,omitempty"`
+	// Number of the records in this writer's earlier batches.
+	First uint64 `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`
+	// Values and offsets together have at most 1 MiB, unless there is only one record. An empty batch keeps the store and
+	// the writer alive.
+	Records       *ByteBatch `protobuf:"bytes,4,opt,name=records,proto3" json:"records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillAppendRequest) Reset() {
+	*x = SpillAppendRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillAppendRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillAppendRequest) ProtoMessage() {}
+
+func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
+func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+}
+
+func (x *SpillAppendRequest) GetHandle() string {
+	if x != nil {
+		return x.Handle
+	}
+	return ""
+}
+
+func (x *SpillAppendRequest) GetWriter() uint64 {
+	if x != nil {
+		return x.Writer
+	}
+	return 0
+}
+
+func (x *SpillAppendRequest) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *SpillAppendRequest) GetRecords() *ByteBatch {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+type SpillAppendResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of the writer.
+	Writer        uint64 `protobuf:"varint,1,opt,name=writer,proto3" json:"writer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillAppendResponse) Reset() {
+	*x = SpillAppendResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillAppendResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillAppendResponse) ProtoMessage() {}
+
+func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
+func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+}
+
+func (x *SpillAppendResponse) GetWriter() uint64 {
+	if x != nil {
+		return x.Writer
+	}
+	return 0
+}
+
+type SpillFetchRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// SpillStatus.handle.
+	Handle string `protobuf:"bytes,1,opt,name=handle,proto3" json:"handle,omitempty"`
+	// Index of the first record to read, from 0.
+	From uint64 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	// Index after the last record to read. Absent: the store's present size.
+	To            *uint64 `protobuf:"varint,3,opt,name=to,proto3,oneof" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillFetchRequest) Reset() {
+	*x = SpillFetchRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillFetchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillFetchRequest) ProtoMessage() {}
+
+func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
+func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *SpillFetchRequest) GetHandle() string {
+	if x != nil {
+		return x.Handle
+	}
+	return ""
+}
+
+func (x *SpillFetchRequest) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *SpillFetchRequest) GetTo() uint64 {
+	if x != nil && x.To != nil {
+		return *x.To
+	}
+	return 0
+}
+
+type SpillFetchResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The records from the index `from`. Empty only if `from` has reached `to`.
+	Records *ByteBatch `protobuf:"bytes,1,opt,name=records,proto3" json:"records,omitempty"`
+	// The `to` that applied. Pass it in the next calls, to read the records that existed when you began.
+	To            uint64 `protobuf:"varint,2,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillFetchResponse) Reset() {
+	*x = SpillFetchResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillFetchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillFetchResponse) ProtoMessage() {}
+
+func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
+func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+}
+
+func (x *SpillFetchResponse) GetRecords() *ByteBatch {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *SpillFetchResponse) GetTo() uint64 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
+type SpillFreeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// SpillStatus.handle.
+	Handle        string `protobuf:"bytes,1,opt,name=handle,proto3" json:"handle,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillFreeRequest) Reset() {
+	*x = SpillFreeRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillFreeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillFreeRequest) ProtoMessage() {}
+
+func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
+func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+}
+
+func (x *SpillFreeRequest) GetHandle() string {
+	if x != nil {
+		return x.Handle
+	}
+	return ""
+}
+
+type SpillFreeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpillFreeResponse) Reset() {
+	*x = SpillFreeResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpillFreeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpillFreeResponse) ProtoMessage() {}
+
+func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
+func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 type BatchReadsRequest struct {
@@ -9233,7 +10405,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9245,7 +10417,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9258,7 +10430,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -9278,7 +10450,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9290,7 +10462,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9303,7 +10475,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -9323,7 +10495,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9335,7 +10507,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9348,7 +10520,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -9368,7 +10540,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9380,7 +10552,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9393,7 +10565,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -9413,7 +10585,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9425,7 +10597,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9438,7 +10610,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -9458,7 +10630,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9470,7 +10642,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9483,7 +10655,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -9512,7 +10684,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9524,7 +10696,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9537,7 +10709,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -9592,7 +10764,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9604,7 +10776,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9617,7 +10789,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -9701,7 +10873,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9713,7 +10885,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9726,7 +10898,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -9764,7 +10936,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9776,7 +10948,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9789,7 +10961,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -9815,7 +10987,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9827,7 +10999,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9840,7 +11012,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -9868,7 +11040,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9880,7 +11052,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9893,7 +11065,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -9953,13 +11125,15 @@ type AttachResponse struct {
 	RunsSteps *bool `protobuf:"varint,9,opt,name=runs_steps,json=runsSteps,proto3,oneof" json:"runs_steps,omitempty"`
 	// True confirms StateHandler.version and max_concurrent_alarms. An older node ignores them: detach if the user set one.
 	ChecksStateVersions *bool `protobuf:"varint,10,opt,name=checks_state_versions,json=checksStateVersions,proto3,oneof" json:"checks_state_versions,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// True confirms the roles for streams. An older node ignores them: detach if the user gave a handler of streams.
+	RelaysStreams *bool `protobuf:"varint,11,opt,name=relays_streams,json=relaysStreams,proto3,oneof" json:"relays_streams,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9971,7 +11145,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9984,7 +11158,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -10057,6 +11231,13 @@ func (x *AttachResponse) GetChecksStateVersions() bool {
 	return false
 }
 
+func (x *AttachResponse) GetRelaysStreams() bool {
+	if x != nil && x.RelaysStreams != nil {
+		return *x.RelaysStreams
+	}
+	return false
+}
+
 type RenewAttachmentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Id of the attachment.
@@ -10078,7 +11259,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10090,7 +11271,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10103,7 +11284,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -10166,7 +11347,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10178,7 +11359,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10191,7 +11372,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -10240,7 +11421,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10252,7 +11433,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10265,7 +11446,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -10316,7 +11497,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10328,7 +11509,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10341,7 +11522,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -10374,13 +11555,17 @@ type ProcessRoles struct {
 	// Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
 	// `leads`. A process that leads without `handles_send` always counts as having one.
 	HasLeaderTask *bool `protobuf:"varint,6,opt,name=has_leader_task,json=hasLeaderTask,proto3,oneof" json:"has_leader_task,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Whether the process handles streams to the leader. Needs `leads`.
+	HandlesStream *bool `protobuf:"varint,7,opt,name=handles_stream,json=handlesStream,proto3,oneof" json:"handles_stream,omitempty"`
+	// Whether the process handles streams to all members.
+	HandlesStreamBroadcast *bool `protobuf:"varint,8,opt,name=handles_stream_broadcast,json=handlesStreamBroadcast,proto3,oneof" json:"handles_stream_broadcast,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10392,7 +11577,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10405,7 +11590,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -10450,6 +11635,20 @@ func (x *ProcessRoles) GetHasLeaderTask() bool {
 	return false
 }
 
+func (x *ProcessRoles) GetHandlesStream() bool {
+	if x != nil && x.HandlesStream != nil {
+		return *x.HandlesStream
+	}
+	return false
+}
+
+func (x *ProcessRoles) GetHandlesStreamBroadcast() bool {
+	if x != nil && x.HandlesStreamBroadcast != nil {
+		return *x.HandlesStreamBroadcast
+	}
+	return false
+}
+
 type WatchAttachmentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Id of the attachment.
@@ -10465,7 +11664,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10477,7 +11676,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10490,7 +11689,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -10532,7 +11731,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10544,7 +11743,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10557,7 +11756,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -10624,14 +11823,16 @@ type Delivery struct {
 	Traceparent string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	Tracestate  string `protobuf:"bytes,13,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
 	// Present for a key under a state prefix. The delivery is then for that prefix's StateHandler.
-	Step          *StepInput `protobuf:"bytes,14,opt,name=step,proto3" json:"step,omitempty"`
+	Step *StepInput `protobuf:"bytes,14,opt,name=step,proto3" json:"step,omitempty"`
+	// Present for the kinds of streams. Such a delivery has no `data` and no timeout.
+	Stream        *DeliveredStream `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10643,7 +11844,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10656,7 +11857,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -10757,6 +11958,69 @@ func (x *Delivery) GetStep() *StepInput {
 	return nil
 }
 
+func (x *Delivery) GetStream() *DeliveredStream {
+	if x != nil {
+		return x.Stream
+	}
+	return nil
+}
+
+// A stream for an attached process. Read it with ReadStream, and reply with WriteStream. When the node has accepted all
+// replies, end the stream with the delivery's result: an empty `reply`, or a `failure`.
+type DeliveredStream struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the stream, for those calls.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The sender's data for the handler.
+	Metadata      map[string]string `protobuf:"bytes,2,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeliveredStream) Reset() {
+	*x = DeliveredStream{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeliveredStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeliveredStream) ProtoMessage() {}
+
+func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
+func (*DeliveredStream) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+}
+
+func (x *DeliveredStream) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *DeliveredStream) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
 // What a handler of states gets besides the message.
 type StepInput struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -10776,7 +12040,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10788,7 +12052,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10801,7 +12065,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -10860,7 +12124,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10872,7 +12136,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10885,7 +12149,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *StepChange) GetState() string {
@@ -10936,7 +12200,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10948,7 +12212,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10961,7 +12225,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *Rejection) GetCode() string {
@@ -10990,7 +12254,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11002,7 +12266,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11015,7 +12279,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -11054,7 +12318,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11066,7 +12330,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11079,7 +12343,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -11170,7 +12434,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11182,7 +12446,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11195,7 +12459,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 type DetachRequest struct {
@@ -11210,7 +12474,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11222,7 +12486,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11235,7 +12499,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -11260,7 +12524,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11272,7 +12536,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11285,7 +12549,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 type LookUpSharderRequest struct {
@@ -11301,7 +12565,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11313,7 +12577,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11326,7 +12590,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -11360,7 +12624,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11372,7 +12636,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11385,7 +12649,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -11423,7 +12687,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11435,7 +12699,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11448,7 +12712,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -11527,7 +12791,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11539,7 +12803,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11552,7 +12816,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -11830,12 +13094,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1b\n" +
 	"\tskip_self\x18\x02 \x01(\bR\bskipSelf\x12 \n" +
 	"\fonly_send_to\x18\x03 \x03(\tR\n" +
-	"onlySendTo\"`\n" +
+	"onlySendTo\"\x93\x01\n" +
 	"\x11BroadcastResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x12\x16\n" +
-	"\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n" +
-	"\aoutcome\"l\n" +
+	"\x05error\x18\x03 \x01(\tH\x00R\x05error\x12\"\n" +
+	"\n" +
+	"error_code\x18\x04 \x01(\tH\x01R\terrorCode\x88\x01\x01B\t\n" +
+	"\aoutcomeB\r\n" +
+	"\v_error_code\"l\n" +
 	"\x15StreamToLeaderRequest\x12\x14\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x125\n" +
 	"\x04open\x18\x02 \x01(\v2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n" +
@@ -11866,7 +13133,46 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aoutcome\"=\n" +
 	"\rStreamFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"m\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\"=\n" +
+	"\tByteBatch\x12\x16\n" +
+	"\x06values\x18\x01 \x01(\fR\x06values\x12\x18\n" +
+	"\aoffsets\x18\x02 \x01(\fR\aoffsets\"\xd0\x01\n" +
+	"\x11OpenStreamRequest\x12H\n" +
+	"\bmetadata\x18\x01 \x03(\v2,.hedgerow.v1.OpenStreamRequest.MetadataEntryR\bmetadata\x124\n" +
+	"\amembers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StreamMembersR\amembers\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
+	"\rStreamMembers\x12\x1b\n" +
+	"\tskip_self\x18\x01 \x01(\bR\bskipSelf\x12 \n" +
+	"\fonly_send_to\x18\x02 \x03(\tR\n" +
+	"onlySendTo\"X\n" +
+	"\x12OpenStreamResponse\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n" +
+	"\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\"\x8e\x01\n" +
+	"\x12WriteStreamRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\x122\n" +
+	"\bmessages\x18\x03 \x01(\v2\x16.hedgerow.v1.ByteBatchR\bmessages\x12\x10\n" +
+	"\x03end\x18\x04 \x01(\bR\x03end\"I\n" +
+	"\x13WriteStreamResponse\x12\x1a\n" +
+	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x16\n" +
+	"\x06closed\x18\x02 \x01(\bR\x06closed\"G\n" +
+	"\x11ReadStreamRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\"\x8b\x01\n" +
+	"\x12ReadStreamResponse\x12-\n" +
+	"\x05parts\x18\x01 \x03(\v2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\x124\n" +
+	"\afailure\x18\x03 \x01(\v2\x1a.hedgerow.v1.StreamFailureR\afailure\"\x8a\x01\n" +
+	"\n" +
+	"StreamPart\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x122\n" +
+	"\bmessages\x18\x02 \x01(\v2\x16.hedgerow.v1.ByteBatchR\bmessages\x124\n" +
+	"\afailure\x18\x03 \x01(\v2\x1a.hedgerow.v1.StreamFailureR\afailure\",\n" +
+	"\x12CloseStreamRequest\x12\x16\n" +
+	"\x06stream\x18\x01 \x01(\tR\x06stream\"\x15\n" +
+	"\x13CloseStreamResponse\"m\n" +
 	"\x0fWatchLogRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
 	"\afrom_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n" +
@@ -12193,7 +13499,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x12SpillWriteResponse\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12.\n" +
 	"\x05store\x18\x02 \x01(\v2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n" +
-	"\acreated\x18\x03 \x01(\bR\acreated\"\xc1\x03\n" +
+	"\acreated\x18\x03 \x01(\bR\acreated\"\x93\x05\n" +
 	"\vSpillStatus\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n" +
@@ -12211,10 +13517,22 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04lost\x18\n" +
 	" \x01(\x04R\x04lost\x12 \n" +
 	"\fout_of_reach\x18\v \x01(\x04R\n" +
-	"outOfReach\";\n" +
+	"outOfReach\x12\x1b\n" +
+	"\x06handle\x18\f \x01(\tH\x00R\x06handle\x88\x01\x01\x12-\n" +
+	"\x10max_record_bytes\x18\r \x01(\rH\x01R\x0emaxRecordBytes\x88\x01\x01\x12$\n" +
+	"\vmemory_used\x18\x0e \x01(\x04H\x02R\n" +
+	"memoryUsed\x88\x01\x01\x12 \n" +
+	"\tdisk_used\x18\x0f \x01(\x04H\x03R\bdiskUsed\x88\x01\x01B\t\n" +
+	"\a_handleB\x13\n" +
+	"\x11_max_record_bytesB\x0e\n" +
+	"\f_memory_usedB\f\n" +
+	"\n" +
+	"_disk_used\"i\n" +
 	"\tSpillTier\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\":\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n" +
+	"\bsegments\x18\x03 \x01(\rH\x00R\bsegments\x88\x01\x01B\v\n" +
+	"\t_segments\":\n" +
 	"\x10SpillReadRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\"C\n" +
@@ -12227,7 +13545,34 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x11SpillStatsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"F\n" +
 	"\x12SpillStatsResponse\x120\n" +
-	"\x06stores\x18\x01 \x03(\v2\x18.hedgerow.v1.SpillStatusR\x06stores\"C\n" +
+	"\x06stores\x18\x01 \x03(\v2\x18.hedgerow.v1.SpillStatusR\x06stores\"X\n" +
+	"\x10SpillOpenRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
+	"\x06limits\x18\x02 \x01(\v2\x18.hedgerow.v1.SpillLimitsR\x06limits\"C\n" +
+	"\x11SpillOpenResponse\x12.\n" +
+	"\x05store\x18\x01 \x01(\v2\x18.hedgerow.v1.SpillStatusR\x05store\"(\n" +
+	"\x10SpillFindRequest\x12\x14\n" +
+	"\x05store\x18\x01 \x01(\tR\x05store\"C\n" +
+	"\x11SpillFindResponse\x12.\n" +
+	"\x05store\x18\x01 \x01(\v2\x18.hedgerow.v1.SpillStatusR\x05store\"\x8c\x01\n" +
+	"\x12SpillAppendRequest\x12\x16\n" +
+	"\x06handle\x18\x01 \x01(\tR\x06handle\x12\x16\n" +
+	"\x06writer\x18\x02 \x01(\x04R\x06writer\x12\x14\n" +
+	"\x05first\x18\x03 \x01(\x04R\x05first\x120\n" +
+	"\arecords\x18\x04 \x01(\v2\x16.hedgerow.v1.ByteBatchR\arecords\"-\n" +
+	"\x13SpillAppendResponse\x12\x16\n" +
+	"\x06writer\x18\x01 \x01(\x04R\x06writer\"[\n" +
+	"\x11SpillFetchRequest\x12\x16\n" +
+	"\x06handle\x18\x01 \x01(\tR\x06handle\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x13\n" +
+	"\x02to\x18\x03 \x01(\x04H\x00R\x02to\x88\x01\x01B\x05\n" +
+	"\x03_to\"V\n" +
+	"\x12SpillFetchResponse\x120\n" +
+	"\arecords\x18\x01 \x01(\v2\x16.hedgerow.v1.ByteBatchR\arecords\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to\"*\n" +
+	"\x10SpillFreeRequest\x12\x16\n" +
+	"\x06handle\x18\x01 \x01(\tR\x06handle\"\x13\n" +
+	"\x11SpillFreeResponse\"C\n" +
 	"\x11BatchReadsRequest\x12.\n" +
 	"\x05calls\x18\x01 \x03(\v2\x18.hedgerow.v1.BatchedCallR\x05calls\"J\n" +
 	"\x12BatchReadsResponse\x124\n" +
@@ -12273,7 +13618,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01B\n" +
 	"\n" +
 	"\b_versionB\x18\n" +
-	"\x16_max_concurrent_alarms\"\xa0\x03\n" +
+	"\x16_max_concurrent_alarms\"\xdf\x03\n" +
 	"\x0eAttachResponse\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -12289,9 +13634,11 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"runs_steps\x18\t \x01(\bH\x00R\trunsSteps\x88\x01\x01\x127\n" +
 	"\x15checks_state_versions\x18\n" +
-	" \x01(\bH\x01R\x13checksStateVersions\x88\x01\x01B\r\n" +
+	" \x01(\bH\x01R\x13checksStateVersions\x88\x01\x01\x12*\n" +
+	"\x0erelays_streams\x18\v \x01(\bH\x02R\rrelaysStreams\x88\x01\x01B\r\n" +
 	"\v_runs_stepsB\x18\n" +
-	"\x16_checks_state_versions\"\x8b\x02\n" +
+	"\x16_checks_state_versionsB\x11\n" +
+	"\x0f_relays_streams\"\x8b\x02\n" +
 	"\x16RenewAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -12318,7 +13665,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fshard_tokens\x18\x02 \x03(\v2$.hedgerow.v1.Grants.ShardTokensEntryR\vshardTokens\x1a>\n" +
 	"\x10ShardTokensEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xea\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x03\n" +
 	"\fProcessRoles\x12\x14\n" +
 	"\x05leads\x18\x01 \x01(\bR\x05leads\x12\x12\n" +
 	"\x04owns\x18\x02 \x01(\bR\x04owns\x12!\n" +
@@ -12326,8 +13673,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x11handles_broadcast\x18\x04 \x01(\bR\x10handlesBroadcast\x12\x1f\n" +
 	"\vhandles_key\x18\x05 \x01(\bR\n" +
 	"handlesKey\x12+\n" +
-	"\x0fhas_leader_task\x18\x06 \x01(\bH\x00R\rhasLeaderTask\x88\x01\x01B\x12\n" +
-	"\x10_has_leader_task\"p\n" +
+	"\x0fhas_leader_task\x18\x06 \x01(\bH\x00R\rhasLeaderTask\x88\x01\x01\x12*\n" +
+	"\x0ehandles_stream\x18\a \x01(\bH\x01R\rhandlesStream\x88\x01\x01\x12=\n" +
+	"\x18handles_stream_broadcast\x18\b \x01(\bH\x02R\x16handlesStreamBroadcast\x88\x01\x01B\x12\n" +
+	"\x10_has_leader_taskB\x11\n" +
+	"\x0f_handles_streamB\x1b\n" +
+	"\x19_handles_stream_broadcast\"p\n" +
 	"\x16WatchAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -12341,7 +13692,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bcanceled\x18\x02 \x03(\x04R\bcanceled\x123\n" +
 	"\amembers\x18\x03 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\x12\x1b\n" +
 	"\trenew_now\x18\x04 \x01(\bR\brenewNow\x12\x10\n" +
-	"\x03gap\x18\x05 \x01(\bR\x03gap\"\x88\x03\n" +
+	"\x03gap\x18\x05 \x01(\bR\x03gap\"\xbe\x03\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n" +
@@ -12360,7 +13711,14 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"tracestate\x18\r \x01(\tR\n" +
 	"tracestate\x12*\n" +
-	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\"\xc8\x01\n" +
+	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\x124\n" +
+	"\x06stream\x18\x0f \x01(\v2\x1c.hedgerow.v1.DeliveredStreamR\x06stream\"\xa6\x01\n" +
+	"\x0fDeliveredStream\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12F\n" +
+	"\bmetadata\x18\x02 \x03(\v2*.hedgerow.v1.DeliveredStream.MetadataEntryR\bmetadata\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x01\n" +
 	"\tStepInput\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
 	"\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n" +
@@ -12431,12 +13789,14 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n" +
 	"\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n" +
-	"\x12ALARM_PHASE_FAILED\x10\x03*y\n" +
+	"\x12ALARM_PHASE_FAILED\x10\x03*\xb7\x01\n" +
 	"\fDeliveryKind\x12\x1d\n" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x032\xbf&\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x03\x12\x18\n" +
+	"\x14DELIVERY_KIND_STREAM\x10\x04\x12\"\n" +
+	"\x1eDELIVERY_KIND_STREAM_BROADCAST\x10\x052\x86,\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -12451,7 +13811,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n" +
 	"\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n" +
 	"\x0eStreamToLeader\x12\".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n" +
-	"\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n" +
+	"\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12M\n" +
+	"\n" +
+	"OpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n" +
+	"\vWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n" +
+	"\n" +
+	"ReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12P\n" +
+	"\vCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n" +
 	"\fWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n" +
 	"\bWatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n" +
 	"\vWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n" +
@@ -12497,7 +13863,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"SpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n" +
 	"\n" +
-	"SpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n" +
+	"SpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12J\n" +
+	"\tSpillOpen\x12\x1d.hedgerow.v1.SpillOpenRequest\x1a\x1e.hedgerow.v1.SpillOpenResponse\x12J\n" +
+	"\tSpillFind\x12\x1d.hedgerow.v1.SpillFindRequest\x1a\x1e.hedgerow.v1.SpillFindResponse\x12P\n" +
+	"\vSpillAppend\x12\x1f.hedgerow.v1.SpillAppendRequest\x1a .hedgerow.v1.SpillAppendResponse\x12M\n" +
+	"\n" +
+	"SpillFetch\x12\x1e.hedgerow.v1.SpillFetchRequest\x1a\x1f.hedgerow.v1.SpillFetchResponse\x12J\n" +
+	"\tSpillFree\x12\x1d.hedgerow.v1.SpillFreeRequest\x1a\x1e.hedgerow.v1.SpillFreeResponse\x12O\n" +
 	"\n" +
 	"BatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n" +
 	"\vBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n" +
@@ -12523,7 +13895,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 178)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 202)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                   // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                 // 1: hedgerow.v1.DeliveryKind
@@ -12577,414 +13949,470 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*StreamBroadcastOpen)(nil),       // 49: hedgerow.v1.StreamBroadcastOpen
 	(*StreamBroadcastResponse)(nil),   // 50: hedgerow.v1.StreamBroadcastResponse
 	(*StreamFailure)(nil),             // 51: hedgerow.v1.StreamFailure
-	(*WatchLogRequest)(nil),           // 52: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),          // 53: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),        // 54: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),       // 55: hedgerow.v1.WatchPrefixResponse
-	(*PublishRequest)(nil),            // 56: hedgerow.v1.PublishRequest
-	(*TopicMessage)(nil),              // 57: hedgerow.v1.TopicMessage
-	(*PublishResponse)(nil),           // 58: hedgerow.v1.PublishResponse
-	(*SubscribeRequest)(nil),          // 59: hedgerow.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),         // 60: hedgerow.v1.SubscribeResponse
-	(*WatchFeedRequest)(nil),          // 61: hedgerow.v1.WatchFeedRequest
-	(*WatchFeedResponse)(nil),         // 62: hedgerow.v1.WatchFeedResponse
-	(*FeedItemsOpened)(nil),           // 63: hedgerow.v1.FeedItemsOpened
-	(*FeedFailure)(nil),               // 64: hedgerow.v1.FeedFailure
-	(*FeedItem)(nil),                  // 65: hedgerow.v1.FeedItem
-	(*ChangeFeedRequest)(nil),         // 66: hedgerow.v1.ChangeFeedRequest
-	(*ChangeFeedResponse)(nil),        // 67: hedgerow.v1.ChangeFeedResponse
-	(*HoldLockRequest)(nil),           // 68: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),          // 69: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),      // 70: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),     // 71: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),           // 72: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),          // 73: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),        // 74: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),       // 75: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),        // 76: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),       // 77: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),   // 78: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil),  // 79: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),   // 80: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil),  // 81: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),         // 82: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),        // 83: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),             // 84: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),            // 85: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),               // 86: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                  // 87: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),         // 88: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),        // 89: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),       // 90: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),      // 91: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),           // 92: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),          // 93: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),             // 94: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),            // 95: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),                // 96: hedgerow.v1.ShardOwner
-	(*StatePrefixesRequest)(nil),      // 97: hedgerow.v1.StatePrefixesRequest
-	(*StatePrefixesResponse)(nil),     // 98: hedgerow.v1.StatePrefixesResponse
-	(*AddStatePrefixRequest)(nil),     // 99: hedgerow.v1.AddStatePrefixRequest
-	(*AddStatePrefixResponse)(nil),    // 100: hedgerow.v1.AddStatePrefixResponse
-	(*RemoveStatePrefixRequest)(nil),  // 101: hedgerow.v1.RemoveStatePrefixRequest
-	(*RemoveStatePrefixResponse)(nil), // 102: hedgerow.v1.RemoveStatePrefixResponse
-	(*AlarmCountsRequest)(nil),        // 103: hedgerow.v1.AlarmCountsRequest
-	(*AlarmCountsResponse)(nil),       // 104: hedgerow.v1.AlarmCountsResponse
-	(*PrefixAlarms)(nil),              // 105: hedgerow.v1.PrefixAlarms
-	(*LateAlarmCause)(nil),            // 106: hedgerow.v1.LateAlarmCause
-	(*AlarmsRequest)(nil),             // 107: hedgerow.v1.AlarmsRequest
-	(*AlarmsResponse)(nil),            // 108: hedgerow.v1.AlarmsResponse
-	(*AlarmStatus)(nil),               // 109: hedgerow.v1.AlarmStatus
-	(*RetryAlarmsRequest)(nil),        // 110: hedgerow.v1.RetryAlarmsRequest
-	(*RetryAlarmsResponse)(nil),       // 111: hedgerow.v1.RetryAlarmsResponse
-	(*SchedulesRequest)(nil),          // 112: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),         // 113: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),            // 114: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                 // 115: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),       // 116: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),      // 117: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),        // 118: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),       // 119: hedgerow.v1.RunScheduleResponse
-	(*PauseScheduleRequest)(nil),      // 120: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),     // 121: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),     // 122: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),    // 123: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),     // 124: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),    // 125: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),         // 126: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),        // 127: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),           // 128: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),          // 129: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),          // 130: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),         // 131: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),         // 132: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),               // 133: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),        // 134: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),               // 135: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                 // 136: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),          // 137: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),         // 138: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),         // 139: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),        // 140: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),         // 141: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),        // 142: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),         // 143: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),        // 144: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),        // 145: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),       // 146: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),        // 147: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),       // 148: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),               // 149: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),             // 150: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),              // 151: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),             // 152: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),             // 153: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),              // 154: hedgerow.v1.StateHandler
-	(*AttachResponse)(nil),            // 155: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),    // 156: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),              // 157: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),   // 158: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                    // 159: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),              // 160: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),    // 161: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),   // 162: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                  // 163: hedgerow.v1.Delivery
-	(*StepInput)(nil),                 // 164: hedgerow.v1.StepInput
-	(*StepChange)(nil),                // 165: hedgerow.v1.StepChange
-	(*Rejection)(nil),                 // 166: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),   // 167: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),            // 168: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),  // 169: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),             // 170: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),            // 171: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),      // 172: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),     // 173: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),               // 174: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),               // 175: hedgerow.v1.LostRecords
-	nil,                               // 176: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                               // 177: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                               // 178: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                               // 179: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),     // 180: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 181: google.protobuf.Duration
+	(*ByteBatch)(nil),                 // 52: hedgerow.v1.ByteBatch
+	(*OpenStreamRequest)(nil),         // 53: hedgerow.v1.OpenStreamRequest
+	(*StreamMembers)(nil),             // 54: hedgerow.v1.StreamMembers
+	(*OpenStreamResponse)(nil),        // 55: hedgerow.v1.OpenStreamResponse
+	(*WriteStreamRequest)(nil),        // 56: hedgerow.v1.WriteStreamRequest
+	(*WriteStreamResponse)(nil),       // 57: hedgerow.v1.WriteStreamResponse
+	(*ReadStreamRequest)(nil),         // 58: hedgerow.v1.ReadStreamRequest
+	(*ReadStreamResponse)(nil),        // 59: hedgerow.v1.ReadStreamResponse
+	(*StreamPart)(nil),                // 60: hedgerow.v1.StreamPart
+	(*CloseStreamRequest)(nil),        // 61: hedgerow.v1.CloseStreamRequest
+	(*CloseStreamResponse)(nil),       // 62: hedgerow.v1.CloseStreamResponse
+	(*WatchLogRequest)(nil),           // 63: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),          // 64: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),        // 65: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),       // 66: hedgerow.v1.WatchPrefixResponse
+	(*PublishRequest)(nil),            // 67: hedgerow.v1.PublishRequest
+	(*TopicMessage)(nil),              // 68: hedgerow.v1.TopicMessage
+	(*PublishResponse)(nil),           // 69: hedgerow.v1.PublishResponse
+	(*SubscribeRequest)(nil),          // 70: hedgerow.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),         // 71: hedgerow.v1.SubscribeResponse
+	(*WatchFeedRequest)(nil),          // 72: hedgerow.v1.WatchFeedRequest
+	(*WatchFeedResponse)(nil),         // 73: hedgerow.v1.WatchFeedResponse
+	(*FeedItemsOpened)(nil),           // 74: hedgerow.v1.FeedItemsOpened
+	(*FeedFailure)(nil),               // 75: hedgerow.v1.FeedFailure
+	(*FeedItem)(nil),                  // 76: hedgerow.v1.FeedItem
+	(*ChangeFeedRequest)(nil),         // 77: hedgerow.v1.ChangeFeedRequest
+	(*ChangeFeedResponse)(nil),        // 78: hedgerow.v1.ChangeFeedResponse
+	(*HoldLockRequest)(nil),           // 79: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),          // 80: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),      // 81: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),     // 82: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),           // 83: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),          // 84: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),        // 85: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),       // 86: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),        // 87: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),       // 88: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),   // 89: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil),  // 90: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),   // 91: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil),  // 92: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),         // 93: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),        // 94: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),             // 95: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),            // 96: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),               // 97: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                  // 98: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),         // 99: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),        // 100: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),       // 101: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),      // 102: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),           // 103: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),          // 104: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),             // 105: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),            // 106: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),                // 107: hedgerow.v1.ShardOwner
+	(*StatePrefixesRequest)(nil),      // 108: hedgerow.v1.StatePrefixesRequest
+	(*StatePrefixesResponse)(nil),     // 109: hedgerow.v1.StatePrefixesResponse
+	(*AddStatePrefixRequest)(nil),     // 110: hedgerow.v1.AddStatePrefixRequest
+	(*AddStatePrefixResponse)(nil),    // 111: hedgerow.v1.AddStatePrefixResponse
+	(*RemoveStatePrefixRequest)(nil),  // 112: hedgerow.v1.RemoveStatePrefixRequest
+	(*RemoveStatePrefixResponse)(nil), // 113: hedgerow.v1.RemoveStatePrefixResponse
+	(*AlarmCountsRequest)(nil),        // 114: hedgerow.v1.AlarmCountsRequest
+	(*AlarmCountsResponse)(nil),       // 115: hedgerow.v1.AlarmCountsResponse
+	(*PrefixAlarms)(nil),              // 116: hedgerow.v1.PrefixAlarms
+	(*LateAlarmCause)(nil),            // 117: hedgerow.v1.LateAlarmCause
+	(*AlarmsRequest)(nil),             // 118: hedgerow.v1.AlarmsRequest
+	(*AlarmsResponse)(nil),            // 119: hedgerow.v1.AlarmsResponse
+	(*AlarmStatus)(nil),               // 120: hedgerow.v1.AlarmStatus
+	(*RetryAlarmsRequest)(nil),        // 121: hedgerow.v1.RetryAlarmsRequest
+	(*RetryAlarmsResponse)(nil),       // 122: hedgerow.v1.RetryAlarmsResponse
+	(*SchedulesRequest)(nil),          // 123: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),         // 124: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),            // 125: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                 // 126: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),       // 127: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),      // 128: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),        // 129: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),       // 130: hedgerow.v1.RunScheduleResponse
+	(*PauseScheduleRequest)(nil),      // 131: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),     // 132: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),     // 133: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),    // 134: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),     // 135: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),    // 136: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),         // 137: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),        // 138: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),           // 139: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),          // 140: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),          // 141: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),         // 142: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),         // 143: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),               // 144: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),        // 145: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),               // 146: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                 // 147: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),          // 148: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),         // 149: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),         // 150: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),        // 151: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),         // 152: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),        // 153: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),          // 154: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),         // 155: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),          // 156: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),         // 157: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),        // 158: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),       // 159: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),         // 160: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),        // 161: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),          // 162: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),         // 163: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),         // 164: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),        // 165: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),        // 166: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),       // 167: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),        // 168: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),       // 169: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),               // 170: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),             // 171: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),              // 172: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),             // 173: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),             // 174: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),              // 175: hedgerow.v1.StateHandler
+	(*AttachResponse)(nil),            // 176: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),    // 177: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),              // 178: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),   // 179: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                    // 180: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),              // 181: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),    // 182: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),   // 183: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                  // 184: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),           // 185: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                 // 186: hedgerow.v1.StepInput
+	(*StepChange)(nil),                // 187: hedgerow.v1.StepChange
+	(*Rejection)(nil),                 // 188: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),   // 189: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),            // 190: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),  // 191: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),             // 192: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),            // 193: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),      // 194: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),     // 195: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),               // 196: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),               // 197: hedgerow.v1.LostRecords
+	nil,                               // 198: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                               // 199: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                               // 200: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                               // 201: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                               // 202: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                               // 203: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),     // 204: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 205: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	15,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	14,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	9,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	180, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	204, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	5,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	4,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	6,   // 6: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
 	8,   // 7: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	7,   // 8: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	181, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	205, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	10,  // 10: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	11,  // 11: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	176, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	198, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	13,  // 13: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	12,  // 14: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	181, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	205, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	15,  // 16: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	19,  // 17: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	180, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	180, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	204, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	204, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	22,  // 20: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	23,  // 21: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	19,  // 22: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	180, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	181, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	180, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	204, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	205, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	204, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 26: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	180, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	180, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	204, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	204, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 29: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	180, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	180, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	204, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	204, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	31,  // 32: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	180, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	181, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	204, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	205, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	31,  // 35: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	36,  // 36: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	180, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	180, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	204, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	204, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
 	46,  // 39: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	177, // 40: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	199, // 40: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	49,  // 41: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	178, // 42: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	200, // 42: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	51,  // 43: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	31,  // 44: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
-	31,  // 45: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
-	51,  // 46: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	181, // 47: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	57,  // 48: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
-	65,  // 49: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	63,  // 50: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
-	53,  // 51: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
-	55,  // 52: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
-	60,  // 53: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
-	64,  // 54: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	174, // 55: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
-	52,  // 56: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
-	54,  // 57: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
-	59,  // 58: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
-	65,  // 59: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	181, // 60: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	181, // 61: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	181, // 62: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	181, // 63: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	181, // 64: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	181, // 65: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	181, // 66: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	181, // 67: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	181, // 68: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	181, // 69: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	181, // 70: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	181, // 71: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	86,  // 72: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	86,  // 73: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	87,  // 74: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	87,  // 75: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	181, // 76: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	181, // 77: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	180, // 78: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	87,  // 79: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	181, // 80: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	87,  // 81: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	181, // 82: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	96,  // 83: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	105, // 84: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
-	106, // 85: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
-	0,   // 86: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
-	109, // 87: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	0,   // 88: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	180, // 89: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	114, // 90: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	180, // 91: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	180, // 92: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	115, // 93: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	180, // 94: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	180, // 95: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	180, // 96: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	180, // 97: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	115, // 98: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	115, // 99: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	114, // 100: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	114, // 101: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	181, // 102: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	181, // 103: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	115, // 104: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	181, // 105: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	181, // 106: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	115, // 107: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	133, // 108: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	181, // 109: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	135, // 110: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	136, // 111: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	136, // 112: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	136, // 113: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	136, // 114: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	133, // 115: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	135, // 116: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	149, // 117: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	150, // 118: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	149, // 119: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	150, // 120: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	149, // 121: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	150, // 122: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	151, // 123: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	174, // 124: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	153, // 125: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	154, // 126: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	181, // 127: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	159, // 128: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	160, // 129: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	157, // 130: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	159, // 131: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	181, // 132: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	181, // 133: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	181, // 134: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	179, // 135: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	163, // 136: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	15,  // 137: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 138: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	164, // 139: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	180, // 140: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	168, // 141: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	166, // 142: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	165, // 143: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	15,  // 144: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	175, // 145: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	166, // 146: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	2,   // 147: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	18,  // 148: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	21,  // 149: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	25,  // 150: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	27,  // 151: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	29,  // 152: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	34,  // 153: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	32,  // 154: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	37,  // 155: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	39,  // 156: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	41,  // 157: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	43,  // 158: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	45,  // 159: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	48,  // 160: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	16,  // 161: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	52,  // 162: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	54,  // 163: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	56,  // 164: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	59,  // 165: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	61,  // 166: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	66,  // 167: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	68,  // 168: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	70,  // 169: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	72,  // 170: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	74,  // 171: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	76,  // 172: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	78,  // 173: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	80,  // 174: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	82,  // 175: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	84,  // 176: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	88,  // 177: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	90,  // 178: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	92,  // 179: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	94,  // 180: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	97,  // 181: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	99,  // 182: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	101, // 183: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	103, // 184: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	107, // 185: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	110, // 186: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	112, // 187: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	116, // 188: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	118, // 189: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	120, // 190: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	122, // 191: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	124, // 192: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	126, // 193: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	128, // 194: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	130, // 195: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	132, // 196: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	137, // 197: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	139, // 198: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	141, // 199: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	143, // 200: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	145, // 201: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	147, // 202: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	152, // 203: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	156, // 204: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	161, // 205: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	167, // 206: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	170, // 207: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	172, // 208: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	3,   // 209: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	20,  // 210: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	24,  // 211: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	26,  // 212: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	28,  // 213: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	30,  // 214: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	35,  // 215: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	33,  // 216: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	38,  // 217: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	40,  // 218: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	42,  // 219: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	44,  // 220: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	47,  // 221: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	50,  // 222: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	17,  // 223: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	53,  // 224: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	55,  // 225: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	58,  // 226: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	60,  // 227: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	62,  // 228: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	67,  // 229: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	69,  // 230: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	71,  // 231: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	73,  // 232: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	75,  // 233: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	77,  // 234: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	79,  // 235: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	81,  // 236: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	83,  // 237: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	85,  // 238: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	89,  // 239: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	91,  // 240: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	93,  // 241: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	95,  // 242: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	98,  // 243: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	100, // 244: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	102, // 245: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	104, // 246: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	108, // 247: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	111, // 248: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	113, // 249: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	117, // 250: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	119, // 251: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	121, // 252: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	123, // 253: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	125, // 254: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	127, // 255: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	129, // 256: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	131, // 257: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	134, // 258: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	138, // 259: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	140, // 260: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	142, // 261: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	144, // 262: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	146, // 263: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	148, // 264: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	155, // 265: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	158, // 266: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	162, // 267: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	169, // 268: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	171, // 269: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	173, // 270: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	209, // [209:271] is the sub-list for method output_type
-	147, // [147:209] is the sub-list for method input_type
-	147, // [147:147] is the sub-list for extension type_name
-	147, // [147:147] is the sub-list for extension extendee
-	0,   // [0:147] is the sub-list for field type_name
+	201, // 44: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	54,  // 45: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
+	52,  // 46: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
+	60,  // 47: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
+	51,  // 48: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	52,  // 49: hedgerow.v1.StreamPart.messages:type_name -> hedgerow.v1.ByteBatch
+	51,  // 50: hedgerow.v1.StreamPart.failure:type_name -> hedgerow.v1.StreamFailure
+	31,  // 51: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
+	31,  // 52: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
+	51,  // 53: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
+	205, // 54: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	68,  // 55: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
+	76,  // 56: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	74,  // 57: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
+	64,  // 58: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
+	66,  // 59: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
+	71,  // 60: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
+	75,  // 61: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
+	196, // 62: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	63,  // 63: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
+	65,  // 64: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
+	70,  // 65: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
+	76,  // 66: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	205, // 67: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	205, // 68: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	205, // 69: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	205, // 70: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	205, // 71: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	205, // 72: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	205, // 73: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	205, // 74: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	205, // 75: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	205, // 76: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	205, // 77: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	205, // 78: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	97,  // 79: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	97,  // 80: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	98,  // 81: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	98,  // 82: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	205, // 83: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	205, // 84: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	204, // 85: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	98,  // 86: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	205, // 87: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	98,  // 88: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	205, // 89: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	107, // 90: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	116, // 91: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
+	117, // 92: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
+	0,   // 93: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
+	120, // 94: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	0,   // 95: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
+	204, // 96: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	125, // 97: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	204, // 98: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	204, // 99: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	126, // 100: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	204, // 101: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	204, // 102: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	204, // 103: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	204, // 104: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	126, // 105: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	126, // 106: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	125, // 107: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	125, // 108: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	205, // 109: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	205, // 110: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	126, // 111: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	205, // 112: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	205, // 113: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	126, // 114: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	144, // 115: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	205, // 116: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	146, // 117: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	147, // 118: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	147, // 119: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	147, // 120: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	147, // 121: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	144, // 122: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	146, // 123: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	144, // 124: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	146, // 125: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	146, // 126: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	52,  // 127: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
+	52,  // 128: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
+	170, // 129: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	171, // 130: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	170, // 131: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	171, // 132: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	170, // 133: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	171, // 134: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	172, // 135: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	196, // 136: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	174, // 137: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	175, // 138: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	205, // 139: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	180, // 140: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	181, // 141: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	178, // 142: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	180, // 143: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	205, // 144: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	205, // 145: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	205, // 146: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	202, // 147: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	184, // 148: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	15,  // 149: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 150: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	186, // 151: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	185, // 152: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	203, // 153: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	204, // 154: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	190, // 155: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	188, // 156: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	187, // 157: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	15,  // 158: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	197, // 159: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	188, // 160: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	2,   // 161: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	18,  // 162: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	21,  // 163: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	25,  // 164: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	27,  // 165: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	29,  // 166: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	34,  // 167: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	32,  // 168: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	37,  // 169: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	39,  // 170: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	41,  // 171: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	43,  // 172: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	45,  // 173: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	48,  // 174: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	53,  // 175: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	56,  // 176: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	58,  // 177: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	61,  // 178: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	16,  // 179: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	63,  // 180: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	65,  // 181: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	67,  // 182: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	70,  // 183: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	72,  // 184: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	77,  // 185: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	79,  // 186: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	81,  // 187: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	83,  // 188: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	85,  // 189: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	87,  // 190: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	89,  // 191: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	91,  // 192: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	93,  // 193: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	95,  // 194: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	99,  // 195: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	101, // 196: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	103, // 197: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	105, // 198: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	108, // 199: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	110, // 200: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	112, // 201: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	114, // 202: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	118, // 203: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	121, // 204: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	123, // 205: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	127, // 206: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	129, // 207: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	131, // 208: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	133, // 209: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	135, // 210: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	137, // 211: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	139, // 212: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	141, // 213: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	143, // 214: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	148, // 215: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	150, // 216: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	152, // 217: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	154, // 218: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	156, // 219: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	158, // 220: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	160, // 221: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	162, // 222: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	164, // 223: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	166, // 224: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	168, // 225: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	173, // 226: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	177, // 227: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	182, // 228: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	189, // 229: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	192, // 230: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	194, // 231: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	3,   // 232: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	20,  // 233: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	24,  // 234: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	26,  // 235: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	28,  // 236: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	30,  // 237: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	35,  // 238: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	33,  // 239: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	38,  // 240: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	40,  // 241: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	42,  // 242: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	44,  // 243: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	47,  // 244: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	50,  // 245: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	55,  // 246: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	57,  // 247: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	59,  // 248: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	62,  // 249: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	17,  // 250: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	64,  // 251: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	66,  // 252: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	69,  // 253: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	71,  // 254: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	73,  // 255: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	78,  // 256: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	80,  // 257: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	82,  // 258: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	84,  // 259: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	86,  // 260: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	88,  // 261: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	90,  // 262: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	92,  // 263: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	94,  // 264: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	96,  // 265: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	100, // 266: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	102, // 267: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	104, // 268: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	106, // 269: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	109, // 270: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	111, // 271: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	113, // 272: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	115, // 273: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	119, // 274: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	122, // 275: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	124, // 276: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	128, // 277: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	130, // 278: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	132, // 279: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	134, // 280: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	136, // 281: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	138, // 282: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	140, // 283: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	142, // 284: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	145, // 285: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	149, // 286: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	151, // 287: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	153, // 288: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	155, // 289: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	157, // 290: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	159, // 291: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	161, // 292: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	163, // 293: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	165, // 294: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	167, // 295: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	169, // 296: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	176, // 297: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	179, // 298: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	183, // 299: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	191, // 300: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	193, // 301: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	195, // 302: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	232, // [232:303] is the sub-list for method output_type
+	161, // [161:232] is the sub-list for method input_type
+	161, // [161:161] is the sub-list for extension type_name
+	161, // [161:161] is the sub-list for extension extendee
+	0,   // [0:161] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -13019,9 +14447,9 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*StreamBroadcastResponse_Data)(nil),
 		(*StreamBroadcastResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[50].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[52].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[60].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[61].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[63].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[71].OneofWrappers = []any{
 		(*WatchFeedResponse_Feed)(nil),
 		(*WatchFeedResponse_Opened)(nil),
 		(*WatchFeedResponse_Log)(nil),
@@ -13029,42 +14457,45 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*WatchFeedResponse_Topic)(nil),
 		(*WatchFeedResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[63].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[74].OneofWrappers = []any{
 		(*FeedItem_Log)(nil),
 		(*FeedItem_Prefix)(nil),
 		(*FeedItem_Topic)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[66].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[72].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[76].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[78].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[82].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[112].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[124].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[131].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[148].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[77].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[83].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[87].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[89].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[93].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[142].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[144].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[145].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[158].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[169].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[152].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[153].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[158].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[162].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[163].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[166].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[173].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[174].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[184].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[185].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[188].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[172].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[194].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   178,
+			NumMessages:   202,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

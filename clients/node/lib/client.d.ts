@@ -3221,6 +3221,12 @@ type BroadcastResponse = Message<"hedgerow.v1.BroadcastResponse"> & {
         case: undefined;
         value?: undefined;
     };
+    /**
+     * With `error`: Hedgerow's error code, such as `handler_failed`. An older node omits it: assume `outcome_unknown`.
+     *
+     * @generated from field: optional string error_code = 4;
+     */
+    errorCode?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.BroadcastResponse.
@@ -3418,6 +3424,261 @@ type StreamFailure = Message<"hedgerow.v1.StreamFailure"> & {
  * Use `create(StreamFailureSchema)` to create a new message.
  */
 declare const StreamFailureSchema: GenMessage<StreamFailure>;
+/**
+ * Messages or records, in the layout of an Arrow Binary column. An absent batch is empty.
+ *
+ * @generated from message hedgerow.v1.ByteBatch
+ */
+type ByteBatch = Message<"hedgerow.v1.ByteBatch"> & {
+    /**
+     * The bytes of all items, one after another.
+     *
+     * @generated from field: bytes values = 1;
+     */
+    values: Uint8Array;
+    /**
+     * One more than there are items, as 32-bit little-endian integers: item `i` is `values` from offset `i` to offset
+     * `i + 1`. The first is 0, and the last is the length of `values`. Empty if there are no items.
+     *
+     * @generated from field: bytes offsets = 2;
+     */
+    offsets: Uint8Array;
+};
+/**
+ * Describes the message hedgerow.v1.ByteBatch.
+ * Use `create(ByteBatchSchema)` to create a new message.
+ */
+declare const ByteBatchSchema: GenMessage<ByteBatch>;
+/**
+ * @generated from message hedgerow.v1.OpenStreamRequest
+ */
+type OpenStreamRequest = Message<"hedgerow.v1.OpenStreamRequest"> & {
+    /**
+     * Data for the handlers, maximum 16 KiB. The node adds an `id` if there is none.
+     *
+     * @generated from field: map<string, string> metadata = 1;
+     */
+    metadata: {
+        [key: string]: string;
+    };
+    /**
+     * Present: the stream goes to all members. Absent: to the leader.
+     *
+     * @generated from field: hedgerow.v1.StreamMembers members = 2;
+     */
+    members?: StreamMembers | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.OpenStreamRequest.
+ * Use `create(OpenStreamRequestSchema)` to create a new message.
+ */
+declare const OpenStreamRequestSchema: GenMessage<OpenStreamRequest>;
+/**
+ * The members that get a stream.
+ *
+ * @generated from message hedgerow.v1.StreamMembers
+ */
+type StreamMembers = Message<"hedgerow.v1.StreamMembers"> & {
+    /**
+     * Leaves out the called node.
+     *
+     * @generated from field: bool skip_self = 1;
+     */
+    skipSelf: boolean;
+    /**
+     * Addresses of the members. Addresses of unknown members are ignored. Empty: all members.
+     *
+     * @generated from field: repeated string only_send_to = 2;
+     */
+    onlySendTo: string[];
+};
+/**
+ * Describes the message hedgerow.v1.StreamMembers.
+ * Use `create(StreamMembersSchema)` to create a new message.
+ */
+declare const StreamMembersSchema: GenMessage<StreamMembers>;
+/**
+ * @generated from message hedgerow.v1.OpenStreamResponse
+ */
+type OpenStreamResponse = Message<"hedgerow.v1.OpenStreamResponse"> & {
+    /**
+     * Id of the stream, for its other calls.
+     *
+     * @generated from field: string stream = 1;
+     */
+    stream: string;
+    /**
+     * Maximum bytes of a message.
+     *
+     * @generated from field: uint32 max_message_bytes = 2;
+     */
+    maxMessageBytes: number;
+};
+/**
+ * Describes the message hedgerow.v1.OpenStreamResponse.
+ * Use `create(OpenStreamResponseSchema)` to create a new message.
+ */
+declare const OpenStreamResponseSchema: GenMessage<OpenStreamResponse>;
+/**
+ * @generated from message hedgerow.v1.WriteStreamRequest
+ */
+type WriteStreamRequest = Message<"hedgerow.v1.WriteStreamRequest"> & {
+    /**
+     * OpenStreamResponse.stream, or DeliveredStream.id.
+     *
+     * @generated from field: string stream = 1;
+     */
+    stream: string;
+    /**
+     * Number of this batch: 1 for the first, and one more after each that was accepted.
+     *
+     * @generated from field: uint64 sequence = 2;
+     */
+    sequence: bigint;
+    /**
+     * Values and offsets together have at most 1 MiB, unless there is only one message.
+     *
+     * @generated from field: hedgerow.v1.ByteBatch messages = 3;
+     */
+    messages?: ByteBatch | undefined;
+    /**
+     * Whether these are the last messages. A handler does not set this: its DeliveryResult ends the stream.
+     *
+     * @generated from field: bool end = 4;
+     */
+    end: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.WriteStreamRequest.
+ * Use `create(WriteStreamRequestSchema)` to create a new message.
+ */
+declare const WriteStreamRequestSchema: GenMessage<WriteStreamRequest>;
+/**
+ * @generated from message hedgerow.v1.WriteStreamResponse
+ */
+type WriteStreamResponse = Message<"hedgerow.v1.WriteStreamResponse"> & {
+    /**
+     * Whether the node has the batch. If neither field is set, send the same request again.
+     *
+     * @generated from field: bool accepted = 1;
+     */
+    accepted: boolean;
+    /**
+     * Whether the other side takes no more messages. ReadStream has the reason.
+     *
+     * @generated from field: bool closed = 2;
+     */
+    closed: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.WriteStreamResponse.
+ * Use `create(WriteStreamResponseSchema)` to create a new message.
+ */
+declare const WriteStreamResponseSchema: GenMessage<WriteStreamResponse>;
+/**
+ * @generated from message hedgerow.v1.ReadStreamRequest
+ */
+type ReadStreamRequest = Message<"hedgerow.v1.ReadStreamRequest"> & {
+    /**
+     * OpenStreamResponse.stream, or DeliveredStream.id.
+     *
+     * @generated from field: string stream = 1;
+     */
+    stream: string;
+    /**
+     * Number of the response: 1 for the first, and one more after each that you have received, even an empty one.
+     * 0 only keeps the stream alive, and gets an empty response at once.
+     *
+     * @generated from field: uint64 sequence = 2;
+     */
+    sequence: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.ReadStreamRequest.
+ * Use `create(ReadStreamRequestSchema)` to create a new message.
+ */
+declare const ReadStreamRequestSchema: GenMessage<ReadStreamRequest>;
+/**
+ * @generated from message hedgerow.v1.ReadStreamResponse
+ */
+type ReadStreamResponse = Message<"hedgerow.v1.ReadStreamResponse"> & {
+    /**
+     * The messages: together at most 1 MiB and one more message. Empty if none came in time.
+     *
+     * @generated from field: repeated hedgerow.v1.StreamPart parts = 1;
+     */
+    parts: StreamPart[];
+    /**
+     * Whether nothing follows these parts. Without `failure`, you have all messages of the other side.
+     *
+     * @generated from field: bool end = 2;
+     */
+    end: boolean;
+    /**
+     * With `end`: why the stream failed.
+     *
+     * @generated from field: hedgerow.v1.StreamFailure failure = 3;
+     */
+    failure?: StreamFailure | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.ReadStreamResponse.
+ * Use `create(ReadStreamResponseSchema)` to create a new message.
+ */
+declare const ReadStreamResponseSchema: GenMessage<ReadStreamResponse>;
+/**
+ * Consecutive messages of one sender.
+ *
+ * @generated from message hedgerow.v1.StreamPart
+ */
+type StreamPart = Message<"hedgerow.v1.StreamPart"> & {
+    /**
+     * In the replies to a stream to all members: the address of the member. Otherwise empty.
+     *
+     * @generated from field: string node = 1;
+     */
+    node: string;
+    /**
+     * @generated from field: hedgerow.v1.ByteBatch messages = 2;
+     */
+    messages?: ByteBatch | undefined;
+    /**
+     * Why this member's stream failed after these messages. The other members continue.
+     *
+     * @generated from field: hedgerow.v1.StreamFailure failure = 3;
+     */
+    failure?: StreamFailure | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.StreamPart.
+ * Use `create(StreamPartSchema)` to create a new message.
+ */
+declare const StreamPartSchema: GenMessage<StreamPart>;
+/**
+ * @generated from message hedgerow.v1.CloseStreamRequest
+ */
+type CloseStreamRequest = Message<"hedgerow.v1.CloseStreamRequest"> & {
+    /**
+     * OpenStreamResponse.stream.
+     *
+     * @generated from field: string stream = 1;
+     */
+    stream: string;
+};
+/**
+ * Describes the message hedgerow.v1.CloseStreamRequest.
+ * Use `create(CloseStreamRequestSchema)` to create a new message.
+ */
+declare const CloseStreamRequestSchema: GenMessage<CloseStreamRequest>;
+/**
+ * @generated from message hedgerow.v1.CloseStreamResponse
+ */
+type CloseStreamResponse = Message<"hedgerow.v1.CloseStreamResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.CloseStreamResponse.
+ * Use `create(CloseStreamResponseSchema)` to create a new message.
+ */
+declare const CloseStreamResponseSchema: GenMessage<CloseStreamResponse>;
 /**
  * @generated from message hedgerow.v1.WatchLogRequest
  */
@@ -5631,6 +5892,31 @@ type SpillStatus = Message<"hedgerow.v1.SpillStatus"> & {
      * @generated from field: uint64 out_of_reach = 11;
      */
     outOfReach: bigint;
+    /**
+     * Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`. An older node
+     * omits this field and the following ones.
+     *
+     * @generated from field: optional string handle = 12;
+     */
+    handle?: string | undefined;
+    /**
+     * Maximum bytes of a record.
+     *
+     * @generated from field: optional uint32 max_record_bytes = 13;
+     */
+    maxRecordBytes?: number | undefined;
+    /**
+     * Bytes of memory that the store uses on its node.
+     *
+     * @generated from field: optional uint64 memory_used = 14;
+     */
+    memoryUsed?: bigint | undefined;
+    /**
+     * Bytes of disk that the store uses on its node.
+     *
+     * @generated from field: optional uint64 disk_used = 15;
+     */
+    diskUsed?: bigint | undefined;
 };
 /**
  * Describes the message hedgerow.v1.SpillStatus.
@@ -5651,6 +5937,12 @@ type SpillTier = Message<"hedgerow.v1.SpillTier"> & {
      * @generated from field: uint64 bytes = 2;
      */
     bytes: bigint;
+    /**
+     * Number of the segments that hold the records. An older node omits it.
+     *
+     * @generated from field: optional uint32 segments = 3;
+     */
+    segments?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.SpillTier.
@@ -5750,6 +6042,196 @@ type SpillStatsResponse = Message<"hedgerow.v1.SpillStatsResponse"> & {
  * Use `create(SpillStatsResponseSchema)` to create a new message.
  */
 declare const SpillStatsResponseSchema: GenMessage<SpillStatsResponse>;
+/**
+ * @generated from message hedgerow.v1.SpillOpenRequest
+ */
+type SpillOpenRequest = Message<"hedgerow.v1.SpillOpenRequest"> & {
+    /**
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * If you omit a limit, an existing store keeps its limit, and a new store gets the node's default.
+     *
+     * @generated from field: hedgerow.v1.SpillLimits limits = 2;
+     */
+    limits?: SpillLimits | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.SpillOpenRequest.
+ * Use `create(SpillOpenRequestSchema)` to create a new message.
+ */
+declare const SpillOpenRequestSchema: GenMessage<SpillOpenRequest>;
+/**
+ * @generated from message hedgerow.v1.SpillOpenResponse
+ */
+type SpillOpenResponse = Message<"hedgerow.v1.SpillOpenResponse"> & {
+    /**
+     * @generated from field: hedgerow.v1.SpillStatus store = 1;
+     */
+    store?: SpillStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.SpillOpenResponse.
+ * Use `create(SpillOpenResponseSchema)` to create a new message.
+ */
+declare const SpillOpenResponseSchema: GenMessage<SpillOpenResponse>;
+/**
+ * @generated from message hedgerow.v1.SpillFindRequest
+ */
+type SpillFindRequest = Message<"hedgerow.v1.SpillFindRequest"> & {
+    /**
+     * A handle, or the name of a store of the called node.
+     *
+     * @generated from field: string store = 1;
+     */
+    store: string;
+};
+/**
+ * Describes the message hedgerow.v1.SpillFindRequest.
+ * Use `create(SpillFindRequestSchema)` to create a new message.
+ */
+declare const SpillFindRequestSchema: GenMessage<SpillFindRequest>;
+/**
+ * @generated from message hedgerow.v1.SpillFindResponse
+ */
+type SpillFindResponse = Message<"hedgerow.v1.SpillFindResponse"> & {
+    /**
+     * @generated from field: hedgerow.v1.SpillStatus store = 1;
+     */
+    store?: SpillStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.SpillFindResponse.
+ * Use `create(SpillFindResponseSchema)` to create a new message.
+ */
+declare const SpillFindResponseSchema: GenMessage<SpillFindResponse>;
+/**
+ * @generated from message hedgerow.v1.SpillAppendRequest
+ */
+type SpillAppendRequest = Message<"hedgerow.v1.SpillAppendRequest"> & {
+    /**
+     * SpillStatus.handle.
+     *
+     * @generated from field: string handle = 1;
+     */
+    handle: string;
+    /**
+     * Number of the writer. To get one, send 0 and no records. A store remembers the 10,000 writers that called last.
+     *
+     * @generated from field: uint64 writer = 2;
+     */
+    writer: bigint;
+    /**
+     * Number of the records in this writer's earlier batches.
+     *
+     * @generated from field: uint64 first = 3;
+     */
+    first: bigint;
+    /**
+     * Values and offsets together have at most 1 MiB, unless there is only one record. An empty batch keeps the store and
+     * the writer alive.
+     *
+     * @generated from field: hedgerow.v1.ByteBatch records = 4;
+     */
+    records?: ByteBatch | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.SpillAppendRequest.
+ * Use `create(SpillAppendRequestSchema)` to create a new message.
+ */
+declare const SpillAppendRequestSchema: GenMessage<SpillAppendRequest>;
+/**
+ * @generated from message hedgerow.v1.SpillAppendResponse
+ */
+type SpillAppendResponse = Message<"hedgerow.v1.SpillAppendResponse"> & {
+    /**
+     * Number of the writer.
+     *
+     * @generated from field: uint64 writer = 1;
+     */
+    writer: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.SpillAppendResponse.
+ * Use `create(SpillAppendResponseSchema)` to create a new message.
+ */
+declare const SpillAppendResponseSchema: GenMessage<SpillAppendResponse>;
+/**
+ * @generated from message hedgerow.v1.SpillFetchRequest
+ */
+type SpillFetchRequest = Message<"hedgerow.v1.SpillFetchRequest"> & {
+    /**
+     * SpillStatus.handle.
+     *
+     * @generated from field: string handle = 1;
+     */
+    handle: string;
+    /**
+     * Index of the first record to read, from 0.
+     *
+     * @generated from field: uint64 from = 2;
+     */
+    from: bigint;
+    /**
+     * Index after the last record to read. Absent: the store's present size.
+     *
+     * @generated from field: optional uint64 to = 3;
+     */
+    to?: bigint | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.SpillFetchRequest.
+ * Use `create(SpillFetchRequestSchema)` to create a new message.
+ */
+declare const SpillFetchRequestSchema: GenMessage<SpillFetchRequest>;
+/**
+ * @generated from message hedgerow.v1.SpillFetchResponse
+ */
+type SpillFetchResponse = Message<"hedgerow.v1.SpillFetchResponse"> & {
+    /**
+     * The records from the index `from`. Empty only if `from` has reached `to`.
+     *
+     * @generated from field: hedgerow.v1.ByteBatch records = 1;
+     */
+    records?: ByteBatch | undefined;
+    /**
+     * The `to` that applied. Pass it in the next calls, to read the records that existed when you began.
+     *
+     * @generated from field: uint64 to = 2;
+     */
+    to: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.SpillFetchResponse.
+ * Use `create(SpillFetchResponseSchema)` to create a new message.
+ */
+declare const SpillFetchResponseSchema: GenMessage<SpillFetchResponse>;
+/**
+ * @generated from message hedgerow.v1.SpillFreeRequest
+ */
+type SpillFreeRequest = Message<"hedgerow.v1.SpillFreeRequest"> & {
+    /**
+     * SpillStatus.handle.
+     *
+     * @generated from field: string handle = 1;
+     */
+    handle: string;
+};
+/**
+ * Describes the message hedgerow.v1.SpillFreeRequest.
+ * Use `create(SpillFreeRequestSchema)` to create a new message.
+ */
+declare const SpillFreeRequestSchema: GenMessage<SpillFreeRequest>;
+/**
+ * @generated from message hedgerow.v1.SpillFreeResponse
+ */
+type SpillFreeResponse = Message<"hedgerow.v1.SpillFreeResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.SpillFreeResponse.
+ * Use `create(SpillFreeResponseSchema)` to create a new message.
+ */
+declare const SpillFreeResponseSchema: GenMessage<SpillFreeResponse>;
 /**
  * @generated from message hedgerow.v1.BatchReadsRequest
  */
@@ -6106,6 +6588,12 @@ type AttachResponse = Message<"hedgerow.v1.AttachResponse"> & {
      * @generated from field: optional bool checks_state_versions = 10;
      */
     checksStateVersions?: boolean | undefined;
+    /**
+     * True confirms the roles for streams. An older node ignores them: detach if the user gave a handler of streams.
+     *
+     * @generated from field: optional bool relays_streams = 11;
+     */
+    relaysStreams?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AttachResponse.
@@ -6305,6 +6793,18 @@ type ProcessRoles = Message<"hedgerow.v1.ProcessRoles"> & {
      * @generated from field: optional bool has_leader_task = 6;
      */
     hasLeaderTask?: boolean | undefined;
+    /**
+     * Whether the process handles streams to the leader. Needs `leads`.
+     *
+     * @generated from field: optional bool handles_stream = 7;
+     */
+    handlesStream?: boolean | undefined;
+    /**
+     * Whether the process handles streams to all members.
+     *
+     * @generated from field: optional bool handles_stream_broadcast = 8;
+     */
+    handlesStreamBroadcast?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ProcessRoles.
@@ -6467,12 +6967,45 @@ type Delivery = Message<"hedgerow.v1.Delivery"> & {
      * @generated from field: hedgerow.v1.StepInput step = 14;
      */
     step?: StepInput | undefined;
+    /**
+     * Present for the kinds of streams. Such a delivery has no `data` and no timeout.
+     *
+     * @generated from field: hedgerow.v1.DeliveredStream stream = 15;
+     */
+    stream?: DeliveredStream | undefined;
 };
 /**
  * Describes the message hedgerow.v1.Delivery.
  * Use `create(DeliverySchema)` to create a new message.
  */
 declare const DeliverySchema: GenMessage<Delivery>;
+/**
+ * A stream for an attached process. Read it with ReadStream, and reply with WriteStream. When the node has accepted all
+ * replies, end the stream with the delivery's result: an empty `reply`, or a `failure`.
+ *
+ * @generated from message hedgerow.v1.DeliveredStream
+ */
+type DeliveredStream = Message<"hedgerow.v1.DeliveredStream"> & {
+    /**
+     * Id of the stream, for those calls.
+     *
+     * @generated from field: string id = 1;
+     */
+    id: string;
+    /**
+     * The sender's data for the handler.
+     *
+     * @generated from field: map<string, string> metadata = 2;
+     */
+    metadata: {
+        [key: string]: string;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.DeliveredStream.
+ * Use `create(DeliveredStreamSchema)` to create a new message.
+ */
+declare const DeliveredStreamSchema: GenMessage<DeliveredStream>;
 /**
  * What a handler of states gets besides the message.
  *
@@ -6895,15 +7428,27 @@ declare enum DeliveryKind {
      *
      * @generated from enum value: DELIVERY_KIND_KEY = 3;
      */
-    KEY = 3
+    KEY = 3,
+    /**
+     * A stream to the leader.
+     *
+     * @generated from enum value: DELIVERY_KIND_STREAM = 4;
+     */
+    STREAM = 4,
+    /**
+     * A stream to all members.
+     *
+     * @generated from enum value: DELIVERY_KIND_STREAM_BROADCAST = 5;
+     */
+    STREAM_BROADCAST = 5
 }
 /**
  * Describes the enum hedgerow.v1.DeliveryKind.
  */
 declare const DeliveryKindSchema: GenEnum<DeliveryKind>;
 /**
- * Any node accepts any call, and forwards it to the leader or to other members where needed. Calls for a spill store
- * are the exception: send them to the node that created the store.
+ * Any node accepts any call, and forwards it to the leader or to other members where needed. The name of a spill
+ * store is the exception: it is known only at the node that created the store. Its handle works at any node.
  *
  * A failed call has an ErrorDetail in its status details. Decide by `ErrorDetail.code`, since several Hedgerow errors
  * share one status code. The comment of each call lists its own codes. Every call may also fail with these codes:
@@ -6922,7 +7467,8 @@ declare const DeliveryKindSchema: GenEnum<DeliveryKind>;
  * deadline ends after 10 seconds. Other streams have no default deadline.
  *
  * Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
- * ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+ * ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
+ * streams and attachments need `rw`.
  *
  * @generated from service hedgerow.v1.HedgerowService
  */
@@ -7105,6 +7651,56 @@ declare const HedgerowService: GenService<{
         methodKind: "bidi_streaming";
         input: typeof StreamBroadcastRequestSchema;
         output: typeof StreamBroadcastResponseSchema;
+    };
+    /**
+     * Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+     * these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+     *
+     * No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+     * none of its calls has been in progress for 10 seconds.
+     *
+     * - `not_supported`: the node is older than 0.7.0.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.OpenStream
+     */
+    openStream: {
+        methodKind: "unary";
+        input: typeof OpenStreamRequestSchema;
+        output: typeof OpenStreamResponseSchema;
+    };
+    /**
+     * Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+     * batch. Send one call at a time. Safe to repeat.
+     *
+     * - `not_found`: the stream is gone. The other side may have received your messages.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.WriteStream
+     */
+    writeStream: {
+        methodKind: "unary";
+        input: typeof WriteStreamRequestSchema;
+        output: typeof WriteStreamResponseSchema;
+    };
+    /**
+     * Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+     * time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.ReadStream
+     */
+    readStream: {
+        methodKind: "unary";
+        input: typeof ReadStreamRequestSchema;
+        output: typeof ReadStreamResponseSchema;
+    };
+    /**
+     * Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.CloseStream
+     */
+    closeStream: {
+        methodKind: "unary";
+        input: typeof CloseStreamRequestSchema;
+        output: typeof CloseStreamResponseSchema;
     };
     /**
      * Sends the list of members at once, and again after each change. A slow reader gets only the newest list.
@@ -7673,6 +8269,65 @@ declare const HedgerowService: GenService<{
         methodKind: "unary";
         input: typeof SpillStatsRequestSchema;
         output: typeof SpillStatsResponseSchema;
+    };
+    /**
+     * Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+     * the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+     *
+     * - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+     * - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.SpillOpen
+     */
+    spillOpen: {
+        methodKind: "unary";
+        input: typeof SpillOpenRequestSchema;
+        output: typeof SpillOpenResponseSchema;
+    };
+    /**
+     * Returns the size, limits and losses of an existing spill store.
+     *
+     * - `not_found`: the store was closed, has expired, or has ended with its node.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.SpillFind
+     */
+    spillFind: {
+        methodKind: "unary";
+        input: typeof SpillFindRequestSchema;
+        output: typeof SpillFindResponseSchema;
+    };
+    /**
+     * Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+     * taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+     *
+     * The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.SpillAppend
+     */
+    spillAppend: {
+        methodKind: "unary";
+        input: typeof SpillAppendRequestSchema;
+        output: typeof SpillAppendResponseSchema;
+    };
+    /**
+     * Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.SpillFetch
+     */
+    spillFetch: {
+        methodKind: "unary";
+        input: typeof SpillFetchRequestSchema;
+        output: typeof SpillFetchResponseSchema;
+    };
+    /**
+     * Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.SpillFree
+     */
+    spillFree: {
+        methodKind: "unary";
+        input: typeof SpillFreeRequestSchema;
+        output: typeof SpillFreeResponseSchema;
     };
     /**
      * Carries many calls of Get in one request. The clients use the three batch methods by themselves.
@@ -8326,5 +8981,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamMembers, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };

@@ -32,6 +32,18 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   watchMembers: "read",
   spillRead: "read",
   spillStats: "read",
+  spillFind: "read",
+  spillFetch: "read",
+  // At worst, an empty store at another node expires.
+  spillOpen: "read",
+  // These calls number their batches, so a refusal after an unknown outcome needs no other code.
+  spillAppend: "read",
+  writeStream: "read",
+  readStream: "read",
+  spillFree: "read",
+  // No handler starts before the stream's next call.
+  openStream: "read",
+  closeStream: "read",
   claims: "read",
   shards: "read",
   statePrefixes: "read",

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
 class HedgerowService(Protocol):
     """
-    Any node accepts any call, and forwards it to the leader or to other members where needed. Calls for a spill store
-    are the exception: send them to the node that created the store.
+    Any node accepts any call, and forwards it to the leader or to other members where needed. The name of a spill
+    store is the exception: it is known only at the node that created the store. Its handle works at any node.
 
     A failed call has an ErrorDetail in its status details. Decide by `ErrorDetail.code`, since several Hedgerow errors
     share one status code. The comment of each call lists its own codes. Every call may also fail with these codes:
@@ -52,7 +52,8 @@ class HedgerowService(Protocol):
     deadline ends after 10 seconds. Other streams have no default deadline.
 
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
-    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+    ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
+    streams and attachments need `rw`.
     """
     async def status(self, request: StatusRequest, ctx: RequestContext[StatusRequest, StatusResponse], /) -> StatusResponse:
         """
@@ -174,6 +175,40 @@ class HedgerowService(Protocol):
         """
         Opens a stream to the stream handlers of all members. Each member gets every message. If the stream of one member
         fails, its last response has the failure, and the others continue.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def open_stream(self, request: OpenStreamRequest, ctx: RequestContext[OpenStreamRequest, OpenStreamResponse], /) -> OpenStreamResponse:
+        """
+        Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+        these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+
+        No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+        none of its calls has been in progress for 10 seconds.
+
+        - `not_supported`: the node is older than 0.7.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def write_stream(self, request: WriteStreamRequest, ctx: RequestContext[WriteStreamRequest, WriteStreamResponse], /) -> WriteStreamResponse:
+        """
+        Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+        batch. Send one call at a time. Safe to repeat.
+
+        - `not_found`: the stream is gone. The other side may have received your messages.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def read_stream(self, request: ReadStreamRequest, ctx: RequestContext[ReadStreamRequest, ReadStreamResponse], /) -> ReadStreamResponse:
+        """
+        Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+        time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def close_stream(self, request: CloseStreamRequest, ctx: RequestContext[CloseStreamRequest, CloseStreamResponse], /) -> CloseStreamResponse:
+        """
+        Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -589,6 +624,45 @@ class HedgerowService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    async def spill_open(self, request: SpillOpenRequest, ctx: RequestContext[SpillOpenRequest, SpillOpenResponse], /) -> SpillOpenResponse:
+        """
+        Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+        the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+
+        - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def spill_find(self, request: SpillFindRequest, ctx: RequestContext[SpillFindRequest, SpillFindResponse], /) -> SpillFindResponse:
+        """
+        Returns the size, limits and losses of an existing spill store.
+
+        - `not_found`: the store was closed, has expired, or has ended with its node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def spill_append(self, request: SpillAppendRequest, ctx: RequestContext[SpillAppendRequest, SpillAppendResponse], /) -> SpillAppendResponse:
+        """
+        Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+        taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+
+        The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def spill_fetch(self, request: SpillFetchRequest, ctx: RequestContext[SpillFetchRequest, SpillFetchResponse], /) -> SpillFetchResponse:
+        """
+        Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def spill_free(self, request: SpillFreeRequest, ctx: RequestContext[SpillFreeRequest, SpillFreeResponse], /) -> SpillFreeResponse:
+        """
+        Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def batch_reads(self, request: BatchReadsRequest, ctx: RequestContext[BatchReadsRequest, BatchReadsResponse], /) -> AsyncIterator[BatchReadsResponse]:
         """
         Carries many calls of Get in one request. The clients use the three batch methods by themselves.
@@ -849,6 +923,50 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.BIDI_STREAM,
                     ),
                     function=svc.stream_broadcast,
+                ),
+                "/hedgerow.v1.HedgerowService/OpenStream": Endpoint.unary(
+                    method=MethodInfo(
+                        name="OpenStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=OpenStreamRequest,
+                        output=OpenStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.open_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/WriteStream": Endpoint.unary(
+                    method=MethodInfo(
+                        name="WriteStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=WriteStreamRequest,
+                        output=WriteStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.write_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/ReadStream": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ReadStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=ReadStreamRequest,
+                        output=ReadStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.read_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/CloseStream": Endpoint.unary(
+                    method=MethodInfo(
+                        name="CloseStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=CloseStreamRequest,
+                        output=CloseStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.close_stream,
                 ),
                 "/hedgerow.v1.HedgerowService/WatchMembers": Endpoint.server_stream(
                     method=MethodInfo(
@@ -1279,6 +1397,61 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                     ),
                     function=svc.spill_stats,
                 ),
+                "/hedgerow.v1.HedgerowService/SpillOpen": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SpillOpen",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillOpenRequest,
+                        output=SpillOpenResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.spill_open,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillFind": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SpillFind",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillFindRequest,
+                        output=SpillFindResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.spill_find,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillAppend": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SpillAppend",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillAppendRequest,
+                        output=SpillAppendResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.spill_append,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillFetch": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SpillFetch",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillFetchRequest,
+                        output=SpillFetchResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.spill_fetch,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillFree": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SpillFree",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillFreeRequest,
+                        output=SpillFreeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.spill_free,
+                ),
                 "/hedgerow.v1.HedgerowService/BatchReads": Endpoint.server_stream(
                     method=MethodInfo(
                         name="BatchReads",
@@ -1393,8 +1566,8 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
 
 class HedgerowServiceClient(ConnectClient):
     """
-    Any node accepts any call, and forwards it to the leader or to other members where needed. Calls for a spill store
-    are the exception: send them to the node that created the store.
+    Any node accepts any call, and forwards it to the leader or to other members where needed. The name of a spill
+    store is the exception: it is known only at the node that created the store. Its handle works at any node.
 
     A failed call has an ErrorDetail in its status details. Decide by `ErrorDetail.code`, since several Hedgerow errors
     share one status code. The comment of each call lists its own codes. Every call may also fail with these codes:
@@ -1413,7 +1586,8 @@ class HedgerowServiceClient(ConnectClient):
     deadline ends after 10 seconds. Other streams have no default deadline.
 
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
-    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+    ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
+    streams and attachments need `rw`.
     """
     async def status(
         self,
@@ -1772,6 +1946,108 @@ class HedgerowServiceClient(ConnectClient):
                 output=StreamBroadcastResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.BIDI_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def open_stream(
+        self,
+        request: OpenStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> OpenStreamResponse:
+        """
+        Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+        these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+
+        No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+        none of its calls has been in progress for 10 seconds.
+
+        - `not_supported`: the node is older than 0.7.0.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="OpenStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=OpenStreamRequest,
+                output=OpenStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def write_stream(
+        self,
+        request: WriteStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> WriteStreamResponse:
+        """
+        Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+        batch. Send one call at a time. Safe to repeat.
+
+        - `not_found`: the stream is gone. The other side may have received your messages.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="WriteStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=WriteStreamRequest,
+                output=WriteStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def read_stream(
+        self,
+        request: ReadStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ReadStreamResponse:
+        """
+        Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+        time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ReadStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=ReadStreamRequest,
+                output=ReadStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def close_stream(
+        self,
+        request: CloseStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> CloseStreamResponse:
+        """
+        Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CloseStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=CloseStreamRequest,
+                output=CloseStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
             ),
             headers=headers,
             timeout_ms=timeout_ms,
@@ -2851,6 +3127,130 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def spill_open(
+        self,
+        request: SpillOpenRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillOpenResponse:
+        """
+        Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+        the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+
+        - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillOpen",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillOpenRequest,
+                output=SpillOpenResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def spill_find(
+        self,
+        request: SpillFindRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillFindResponse:
+        """
+        Returns the size, limits and losses of an existing spill store.
+
+        - `not_found`: the store was closed, has expired, or has ended with its node.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillFind",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillFindRequest,
+                output=SpillFindResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def spill_append(
+        self,
+        request: SpillAppendRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillAppendResponse:
+        """
+        Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+        taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+
+        The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillAppend",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillAppendRequest,
+                output=SpillAppendResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def spill_fetch(
+        self,
+        request: SpillFetchRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillFetchResponse:
+        """
+        Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillFetch",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillFetchRequest,
+                output=SpillFetchResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def spill_free(
+        self,
+        request: SpillFreeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillFreeResponse:
+        """
+        Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillFree",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillFreeRequest,
+                output=SpillFreeResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     def batch_reads(
         self,
         request: BatchReadsRequest,
@@ -3096,8 +3496,8 @@ class HedgerowServiceClient(ConnectClient):
 
 class HedgerowServiceSync(Protocol):
     """
-    Any node accepts any call, and forwards it to the leader or to other members where needed. Calls for a spill store
-    are the exception: send them to the node that created the store.
+    Any node accepts any call, and forwards it to the leader or to other members where needed. The name of a spill
+    store is the exception: it is known only at the node that created the store. Its handle works at any node.
 
     A failed call has an ErrorDetail in its status details. Decide by `ErrorDetail.code`, since several Hedgerow errors
     share one status code. The comment of each call lists its own codes. Every call may also fail with these codes:
@@ -3116,7 +3516,8 @@ class HedgerowServiceSync(Protocol):
     deadline ends after 10 seconds. Other streams have no default deadline.
 
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
-    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+    ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
+    streams and attachments need `rw`.
     """
     def status(self, request: StatusRequest, ctx: RequestContext[StatusRequest, StatusResponse], /) -> StatusResponse:
         """
@@ -3238,6 +3639,40 @@ class HedgerowServiceSync(Protocol):
         """
         Opens a stream to the stream handlers of all members. Each member gets every message. If the stream of one member
         fails, its last response has the failure, and the others continue.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def open_stream(self, request: OpenStreamRequest, ctx: RequestContext[OpenStreamRequest, OpenStreamResponse], /) -> OpenStreamResponse:
+        """
+        Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+        these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+
+        No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+        none of its calls has been in progress for 10 seconds.
+
+        - `not_supported`: the node is older than 0.7.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def write_stream(self, request: WriteStreamRequest, ctx: RequestContext[WriteStreamRequest, WriteStreamResponse], /) -> WriteStreamResponse:
+        """
+        Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+        batch. Send one call at a time. Safe to repeat.
+
+        - `not_found`: the stream is gone. The other side may have received your messages.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def read_stream(self, request: ReadStreamRequest, ctx: RequestContext[ReadStreamRequest, ReadStreamResponse], /) -> ReadStreamResponse:
+        """
+        Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+        time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def close_stream(self, request: CloseStreamRequest, ctx: RequestContext[CloseStreamRequest, CloseStreamResponse], /) -> CloseStreamResponse:
+        """
+        Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3653,6 +4088,45 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def spill_open(self, request: SpillOpenRequest, ctx: RequestContext[SpillOpenRequest, SpillOpenResponse], /) -> SpillOpenResponse:
+        """
+        Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+        the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+
+        - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def spill_find(self, request: SpillFindRequest, ctx: RequestContext[SpillFindRequest, SpillFindResponse], /) -> SpillFindResponse:
+        """
+        Returns the size, limits and losses of an existing spill store.
+
+        - `not_found`: the store was closed, has expired, or has ended with its node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def spill_append(self, request: SpillAppendRequest, ctx: RequestContext[SpillAppendRequest, SpillAppendResponse], /) -> SpillAppendResponse:
+        """
+        Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+        taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+
+        The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def spill_fetch(self, request: SpillFetchRequest, ctx: RequestContext[SpillFetchRequest, SpillFetchResponse], /) -> SpillFetchResponse:
+        """
+        Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def spill_free(self, request: SpillFreeRequest, ctx: RequestContext[SpillFreeRequest, SpillFreeResponse], /) -> SpillFreeResponse:
+        """
+        Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def batch_reads(self, request: BatchReadsRequest, ctx: RequestContext[BatchReadsRequest, BatchReadsResponse], /) -> Iterator[BatchReadsResponse]:
         """
         Carries many calls of Get in one request. The clients use the three batch methods by themselves.
@@ -3911,6 +4385,50 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.BIDI_STREAM,
                     ),
                     function=service.stream_broadcast,
+                ),
+                "/hedgerow.v1.HedgerowService/OpenStream": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="OpenStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=OpenStreamRequest,
+                        output=OpenStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.open_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/WriteStream": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="WriteStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=WriteStreamRequest,
+                        output=WriteStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.write_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/ReadStream": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ReadStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=ReadStreamRequest,
+                        output=ReadStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.read_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/CloseStream": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="CloseStream",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=CloseStreamRequest,
+                        output=CloseStreamResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.close_stream,
                 ),
                 "/hedgerow.v1.HedgerowService/WatchMembers": EndpointSync.server_stream(
                     method=MethodInfo(
@@ -4341,6 +4859,61 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                     ),
                     function=service.spill_stats,
                 ),
+                "/hedgerow.v1.HedgerowService/SpillOpen": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SpillOpen",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillOpenRequest,
+                        output=SpillOpenResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.spill_open,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillFind": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SpillFind",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillFindRequest,
+                        output=SpillFindResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.spill_find,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillAppend": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SpillAppend",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillAppendRequest,
+                        output=SpillAppendResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.spill_append,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillFetch": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SpillFetch",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillFetchRequest,
+                        output=SpillFetchResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.spill_fetch,
+                ),
+                "/hedgerow.v1.HedgerowService/SpillFree": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SpillFree",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SpillFreeRequest,
+                        output=SpillFreeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.spill_free,
+                ),
                 "/hedgerow.v1.HedgerowService/BatchReads": EndpointSync.server_stream(
                     method=MethodInfo(
                         name="BatchReads",
@@ -4455,8 +5028,8 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
 
 class HedgerowServiceClientSync(ConnectClientSync):
     """
-    Any node accepts any call, and forwards it to the leader or to other members where needed. Calls for a spill store
-    are the exception: send them to the node that created the store.
+    Any node accepts any call, and forwards it to the leader or to other members where needed. The name of a spill
+    store is the exception: it is known only at the node that created the store. Its handle works at any node.
 
     A failed call has an ErrorDetail in its status details. Decide by `ErrorDetail.code`, since several Hedgerow errors
     share one status code. The comment of each call lists its own codes. Every call may also fail with these codes:
@@ -4475,7 +5048,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
     deadline ends after 10 seconds. Other streams have no default deadline.
 
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
-    ScheduleRuns, LookUpSharder and BatchReads. Publish, the other batches and the calls of attachments need `rw`.
+    ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
+    streams and attachments need `rw`.
     """
     def status(
         self,
@@ -4834,6 +5408,108 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 output=StreamBroadcastResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.BIDI_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def open_stream(
+        self,
+        request: OpenStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> OpenStreamResponse:
+        """
+        Opens a stream to the leader or to all members, which WriteStream and ReadStream then carry. Unlike StreamToLeader,
+        these calls pass through HTTP/1.1 and any proxy. Any node accepts the calls of a stream.
+
+        No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
+        none of its calls has been in progress for 10 seconds.
+
+        - `not_supported`: the node is older than 0.7.0.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="OpenStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=OpenStreamRequest,
+                output=OpenStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def write_stream(
+        self,
+        request: WriteStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> WriteStreamResponse:
+        """
+        Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
+        batch. Send one call at a time. Safe to repeat.
+
+        - `not_found`: the stream is gone. The other side may have received your messages.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="WriteStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=WriteStreamRequest,
+                output=WriteStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def read_stream(
+        self,
+        request: ReadStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ReadStreamResponse:
+        """
+        Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
+        time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ReadStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=ReadStreamRequest,
+                output=ReadStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def close_stream(
+        self,
+        request: CloseStreamRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> CloseStreamResponse:
+        """
+        Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CloseStream",
+                service_name="hedgerow.v1.HedgerowService",
+                input=CloseStreamRequest,
+                output=CloseStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
             ),
             headers=headers,
             timeout_ms=timeout_ms,
@@ -5907,6 +6583,130 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.HedgerowService",
                 input=SpillStatsRequest,
                 output=SpillStatsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def spill_open(
+        self,
+        request: SpillOpenRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillOpenResponse:
+        """
+        Returns the handle of this node's spill store of a name, and creates the store if it does not exist. Any node accepts
+        the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
+
+        - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
+        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillOpen",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillOpenRequest,
+                output=SpillOpenResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def spill_find(
+        self,
+        request: SpillFindRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillFindResponse:
+        """
+        Returns the size, limits and losses of an existing spill store.
+
+        - `not_found`: the store was closed, has expired, or has ended with its node.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillFind",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillFindRequest,
+                output=SpillFindResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def spill_append(
+        self,
+        request: SpillAppendRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillAppendResponse:
+        """
+        Appends a batch of records to a spill store. Safe to repeat: the node skips the records of this writer that it has
+        taken. So after any error, send the same request again or give up. Send one call of a writer at a time.
+
+        The errors are those of SpillWrite, and `not_found` if the store or the writer is gone.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillAppend",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillAppendRequest,
+                output=SpillAppendResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def spill_fetch(
+        self,
+        request: SpillFetchRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillFetchResponse:
+        """
+        Returns consecutive records of a spill store: at most 1 MiB, or one record. The errors are those of SpillRead.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillFetch",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillFetchRequest,
+                output=SpillFetchResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def spill_free(
+        self,
+        request: SpillFreeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SpillFreeResponse:
+        """
+        Deletes a spill store with all its records, even while the store is in use. Succeeds if the store is gone.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SpillFree",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SpillFreeRequest,
+                output=SpillFreeResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

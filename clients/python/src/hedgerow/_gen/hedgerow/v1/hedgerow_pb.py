@@ -2298,7 +2298,7 @@ class BroadcastRequest(Message[_BroadcastRequestFields]):
         skip_self: bool
         only_send_to: list[str]
 
-_BroadcastResponseFields: TypeAlias = Literal["node", "data", "error"]
+_BroadcastResponseFields: TypeAlias = Literal["node", "data", "error", "error_code"]
 
 class BroadcastResponse(Message[_BroadcastResponseFields]):
     """
@@ -2317,9 +2317,15 @@ class BroadcastResponse(Message[_BroadcastResponseFields]):
             ```proto
             oneof outcome
             ```
+        error_code:
+            With `error`: Hedgerow's error code, such as `handler_failed`. An older node omits it: assume `outcome_unknown`.
+
+            ```proto
+            optional string error_code = 4;
+            ```
     """
 
-    __slots__ = ("node", "outcome")
+    __slots__ = ("node", "error_code", "outcome")
 
     if TYPE_CHECKING:
 
@@ -2328,11 +2334,13 @@ class BroadcastResponse(Message[_BroadcastResponseFields]):
             *,
             node: str = "",
             outcome: Oneof[Literal["data"], bytes] | Oneof[Literal["error"], str] | None = None,
+            error_code: str | None = None,
         ) -> None:
             pass
 
         node: str
         outcome: Oneof[Literal["data"], bytes] | Oneof[Literal["error"], str] | None
+        error_code: str
 
 _StreamToLeaderRequestFields: TypeAlias = Literal["data", "open"]
 
@@ -2567,6 +2575,434 @@ class StreamFailure(Message[_StreamFailureFields]):
 
         code: str
         message: str
+
+_ByteBatchFields: TypeAlias = Literal["values", "offsets"]
+
+class ByteBatch(Message[_ByteBatchFields]):
+    """
+    Messages or records, in the layout of an Arrow Binary column. An absent batch is empty.
+
+    ```proto
+    message hedgerow.v1.ByteBatch
+    ```
+
+    Attributes:
+        values:
+            The bytes of all items, one after another.
+
+            ```proto
+            bytes values = 1;
+            ```
+        offsets:
+            One more than there are items, as 32-bit little-endian integers: item `i` is `values` from offset `i` to offset
+            `i + 1`. The first is 0, and the last is the length of `values`. Empty if there are no items.
+
+            ```proto
+            bytes offsets = 2;
+            ```
+    """
+
+    __slots__ = ("values", "offsets")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            values: bytes = b"",
+            offsets: bytes = b"",
+        ) -> None:
+            pass
+
+        values: bytes
+        offsets: bytes
+
+_OpenStreamRequestFields: TypeAlias = Literal["metadata", "members"]
+
+class OpenStreamRequest(Message[_OpenStreamRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.OpenStreamRequest
+    ```
+
+    Attributes:
+        metadata:
+            Data for the handlers, maximum 16 KiB. The node adds an `id` if there is none.
+
+            ```proto
+            map<string, string> metadata = 1;
+            ```
+        members:
+            Present: the stream goes to all members. Absent: to the leader.
+
+            ```proto
+            optional hedgerow.v1.StreamMembers members = 2;
+            ```
+    """
+
+    __slots__ = ("metadata", "members")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            metadata: dict[str, str] | None = None,
+            members: StreamMembers | None = None,
+        ) -> None:
+            pass
+
+        metadata: dict[str, str]
+        members: StreamMembers | None
+
+_StreamMembersFields: TypeAlias = Literal["skip_self", "only_send_to"]
+
+class StreamMembers(Message[_StreamMembersFields]):
+    """
+    The members that get a stream.
+
+    ```proto
+    message hedgerow.v1.StreamMembers
+    ```
+
+    Attributes:
+        skip_self:
+            Leaves out the called node.
+
+            ```proto
+            bool skip_self = 1;
+            ```
+        only_send_to:
+            Addresses of the members. Addresses of unknown members are ignored. Empty: all members.
+
+            ```proto
+            repeated string only_send_to = 2;
+            ```
+    """
+
+    __slots__ = ("skip_self", "only_send_to")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            skip_self: bool = False,
+            only_send_to: list[str] | None = None,
+        ) -> None:
+            pass
+
+        skip_self: bool
+        only_send_to: list[str]
+
+_OpenStreamResponseFields: TypeAlias = Literal["stream", "max_message_bytes"]
+
+class OpenStreamResponse(Message[_OpenStreamResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.OpenStreamResponse
+    ```
+
+    Attributes:
+        stream:
+            Id of the stream, for its other calls.
+
+            ```proto
+            string stream = 1;
+            ```
+        max_message_bytes:
+            Maximum bytes of a message.
+
+            ```proto
+            uint32 max_message_bytes = 2;
+            ```
+    """
+
+    __slots__ = ("stream", "max_message_bytes")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            stream: str = "",
+            max_message_bytes: int = 0,
+        ) -> None:
+            pass
+
+        stream: str
+        max_message_bytes: int
+
+_WriteStreamRequestFields: TypeAlias = Literal["stream", "sequence", "messages", "end"]
+
+class WriteStreamRequest(Message[_WriteStreamRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.WriteStreamRequest
+    ```
+
+    Attributes:
+        stream:
+            OpenStreamResponse.stream, or DeliveredStream.id.
+
+            ```proto
+            string stream = 1;
+            ```
+        sequence:
+            Number of this batch: 1 for the first, and one more after each that was accepted.
+
+            ```proto
+            uint64 sequence = 2;
+            ```
+        messages:
+            Values and offsets together have at most 1 MiB, unless there is only one message.
+
+            ```proto
+            optional hedgerow.v1.ByteBatch messages = 3;
+            ```
+        end:
+            Whether these are the last messages. A handler does not set this: its DeliveryResult ends the stream.
+
+            ```proto
+            bool end = 4;
+            ```
+    """
+
+    __slots__ = ("stream", "sequence", "messages", "end")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            stream: str = "",
+            sequence: int = 0,
+            messages: ByteBatch | None = None,
+            end: bool = False,
+        ) -> None:
+            pass
+
+        stream: str
+        sequence: int
+        messages: ByteBatch | None
+        end: bool
+
+_WriteStreamResponseFields: TypeAlias = Literal["accepted", "closed"]
+
+class WriteStreamResponse(Message[_WriteStreamResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.WriteStreamResponse
+    ```
+
+    Attributes:
+        accepted:
+            Whether the node has the batch. If neither field is set, send the same request again.
+
+            ```proto
+            bool accepted = 1;
+            ```
+        closed:
+            Whether the other side takes no more messages. ReadStream has the reason.
+
+            ```proto
+            bool closed = 2;
+            ```
+    """
+
+    __slots__ = ("accepted", "closed")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            accepted: bool = False,
+            closed: bool = False,
+        ) -> None:
+            pass
+
+        accepted: bool
+        closed: bool
+
+_ReadStreamRequestFields: TypeAlias = Literal["stream", "sequence"]
+
+class ReadStreamRequest(Message[_ReadStreamRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.ReadStreamRequest
+    ```
+
+    Attributes:
+        stream:
+            OpenStreamResponse.stream, or DeliveredStream.id.
+
+            ```proto
+            string stream = 1;
+            ```
+        sequence:
+            Number of the response: 1 for the first, and one more after each that you have received, even an empty one.
+            0 only keeps the stream alive, and gets an empty response at once.
+
+            ```proto
+            uint64 sequence = 2;
+            ```
+    """
+
+    __slots__ = ("stream", "sequence")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            stream: str = "",
+            sequence: int = 0,
+        ) -> None:
+            pass
+
+        stream: str
+        sequence: int
+
+_ReadStreamResponseFields: TypeAlias = Literal["parts", "end", "failure"]
+
+class ReadStreamResponse(Message[_ReadStreamResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.ReadStreamResponse
+    ```
+
+    Attributes:
+        parts:
+            The messages: together at most 1 MiB and one more message. Empty if none came in time.
+
+            ```proto
+            repeated hedgerow.v1.StreamPart parts = 1;
+            ```
+        end:
+            Whether nothing follows these parts. Without `failure`, you have all messages of the other side.
+
+            ```proto
+            bool end = 2;
+            ```
+        failure:
+            With `end`: why the stream failed.
+
+            ```proto
+            optional hedgerow.v1.StreamFailure failure = 3;
+            ```
+    """
+
+    __slots__ = ("parts", "end", "failure")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            parts: list[StreamPart] | None = None,
+            end: bool = False,
+            failure: StreamFailure | None = None,
+        ) -> None:
+            pass
+
+        parts: list[StreamPart]
+        end: bool
+        failure: StreamFailure | None
+
+_StreamPartFields: TypeAlias = Literal["node", "messages", "failure"]
+
+class StreamPart(Message[_StreamPartFields]):
+    """
+    Consecutive messages of one sender.
+
+    ```proto
+    message hedgerow.v1.StreamPart
+    ```
+
+    Attributes:
+        node:
+            In the replies to a stream to all members: the address of the member. Otherwise empty.
+
+            ```proto
+            string node = 1;
+            ```
+        messages:
+            ```proto
+            optional hedgerow.v1.ByteBatch messages = 2;
+            ```
+        failure:
+            Why this member's stream failed after these messages. The other members continue.
+
+            ```proto
+            optional hedgerow.v1.StreamFailure failure = 3;
+            ```
+    """
+
+    __slots__ = ("node", "messages", "failure")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            node: str = "",
+            messages: ByteBatch | None = None,
+            failure: StreamFailure | None = None,
+        ) -> None:
+            pass
+
+        node: str
+        messages: ByteBatch | None
+        failure: StreamFailure | None
+
+_CloseStreamRequestFields: TypeAlias = Literal["stream"]
+
+class CloseStreamRequest(Message[_CloseStreamRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.CloseStreamRequest
+    ```
+
+    Attributes:
+        stream:
+            OpenStreamResponse.stream.
+
+            ```proto
+            string stream = 1;
+            ```
+    """
+
+    __slots__ = ("stream",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            stream: str = "",
+        ) -> None:
+            pass
+
+        stream: str
+
+_CloseStreamResponseFields: TypeAlias = NoReturn
+
+class CloseStreamResponse(Message[_CloseStreamResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.CloseStreamResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
 
 _WatchLogRequestFields: TypeAlias = Literal["key", "from_id", "heartbeats"]
 
@@ -6016,7 +6452,7 @@ class SpillWriteResponse(Message[_SpillWriteResponseFields]):
         store: SpillStatus | None
         created: bool
 
-_SpillStatusFields: TypeAlias = Literal["records", "bytes", "local_memory", "local_disk", "remote_memory", "remote_disk", "name", "limits", "references", "lost", "out_of_reach"]
+_SpillStatusFields: TypeAlias = Literal["records", "bytes", "local_memory", "local_disk", "remote_memory", "remote_disk", "name", "limits", "references", "lost", "out_of_reach", "handle", "max_record_bytes", "memory_used", "disk_used"]
 
 class SpillStatus(Message[_SpillStatusFields]):
     """
@@ -6089,9 +6525,34 @@ class SpillStatus(Message[_SpillStatusFields]):
             ```proto
             uint64 out_of_reach = 11;
             ```
+        handle:
+            Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`. An older node
+            omits this field and the following ones.
+
+            ```proto
+            optional string handle = 12;
+            ```
+        max_record_bytes:
+            Maximum bytes of a record.
+
+            ```proto
+            optional uint32 max_record_bytes = 13;
+            ```
+        memory_used:
+            Bytes of memory that the store uses on its node.
+
+            ```proto
+            optional uint64 memory_used = 14;
+            ```
+        disk_used:
+            Bytes of disk that the store uses on its node.
+
+            ```proto
+            optional uint64 disk_used = 15;
+            ```
     """
 
-    __slots__ = ("records", "bytes", "local_memory", "local_disk", "remote_memory", "remote_disk", "name", "limits", "references", "lost", "out_of_reach")
+    __slots__ = ("records", "bytes", "local_memory", "local_disk", "remote_memory", "remote_disk", "name", "limits", "references", "lost", "out_of_reach", "handle", "max_record_bytes", "memory_used", "disk_used")
 
     if TYPE_CHECKING:
 
@@ -6109,6 +6570,10 @@ class SpillStatus(Message[_SpillStatusFields]):
             references: int = 0,
             lost: int = 0,
             out_of_reach: int = 0,
+            handle: str | None = None,
+            max_record_bytes: int | None = None,
+            memory_used: int | None = None,
+            disk_used: int | None = None,
         ) -> None:
             pass
 
@@ -6123,8 +6588,12 @@ class SpillStatus(Message[_SpillStatusFields]):
         references: int
         lost: int
         out_of_reach: int
+        handle: str
+        max_record_bytes: int
+        memory_used: int
+        disk_used: int
 
-_SpillTierFields: TypeAlias = Literal["records", "bytes"]
+_SpillTierFields: TypeAlias = Literal["records", "bytes", "segments"]
 
 class SpillTier(Message[_SpillTierFields]):
     """
@@ -6143,9 +6612,15 @@ class SpillTier(Message[_SpillTierFields]):
             ```proto
             uint64 bytes = 2;
             ```
+        segments:
+            Number of the segments that hold the records. An older node omits it.
+
+            ```proto
+            optional uint32 segments = 3;
+            ```
     """
 
-    __slots__ = ("records", "bytes")
+    __slots__ = ("records", "bytes", "segments")
 
     if TYPE_CHECKING:
 
@@ -6154,11 +6629,13 @@ class SpillTier(Message[_SpillTierFields]):
             *,
             records: int = 0,
             bytes: int = 0,
+            segments: int | None = None,
         ) -> None:
             pass
 
         records: int
         bytes: int
+        segments: int
 
 _SpillReadRequestFields: TypeAlias = Literal["name", "from"]
 
@@ -6335,6 +6812,345 @@ class SpillStatsResponse(Message[_SpillStatsResponseFields]):
             pass
 
         stores: list[SpillStatus]
+
+_SpillOpenRequestFields: TypeAlias = Literal["name", "limits"]
+
+class SpillOpenRequest(Message[_SpillOpenRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillOpenRequest
+    ```
+
+    Attributes:
+        name:
+            ```proto
+            string name = 1;
+            ```
+        limits:
+            If you omit a limit, an existing store keeps its limit, and a new store gets the node's default.
+
+            ```proto
+            optional hedgerow.v1.SpillLimits limits = 2;
+            ```
+    """
+
+    __slots__ = ("name", "limits")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            name: str = "",
+            limits: SpillLimits | None = None,
+        ) -> None:
+            pass
+
+        name: str
+        limits: SpillLimits | None
+
+_SpillOpenResponseFields: TypeAlias = Literal["store"]
+
+class SpillOpenResponse(Message[_SpillOpenResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillOpenResponse
+    ```
+
+    Attributes:
+        store:
+            ```proto
+            optional hedgerow.v1.SpillStatus store = 1;
+            ```
+    """
+
+    __slots__ = ("store",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            store: SpillStatus | None = None,
+        ) -> None:
+            pass
+
+        store: SpillStatus | None
+
+_SpillFindRequestFields: TypeAlias = Literal["store"]
+
+class SpillFindRequest(Message[_SpillFindRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillFindRequest
+    ```
+
+    Attributes:
+        store:
+            A handle, or the name of a store of the called node.
+
+            ```proto
+            string store = 1;
+            ```
+    """
+
+    __slots__ = ("store",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            store: str = "",
+        ) -> None:
+            pass
+
+        store: str
+
+_SpillFindResponseFields: TypeAlias = Literal["store"]
+
+class SpillFindResponse(Message[_SpillFindResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillFindResponse
+    ```
+
+    Attributes:
+        store:
+            ```proto
+            optional hedgerow.v1.SpillStatus store = 1;
+            ```
+    """
+
+    __slots__ = ("store",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            store: SpillStatus | None = None,
+        ) -> None:
+            pass
+
+        store: SpillStatus | None
+
+_SpillAppendRequestFields: TypeAlias = Literal["handle", "writer", "first", "records"]
+
+class SpillAppendRequest(Message[_SpillAppendRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillAppendRequest
+    ```
+
+    Attributes:
+        handle:
+            SpillStatus.handle.
+
+            ```proto
+            string handle = 1;
+            ```
+        writer:
+            Number of the writer. To get one, send 0 and no records. A store remembers the 10,000 writers that called last.
+
+            ```proto
+            uint64 writer = 2;
+            ```
+        first:
+            Number of the records in this writer's earlier batches.
+
+            ```proto
+            uint64 first = 3;
+            ```
+        records:
+            Values and offsets together have at most 1 MiB, unless there is only one record. An empty batch keeps the store and
+            the writer alive.
+
+            ```proto
+            optional hedgerow.v1.ByteBatch records = 4;
+            ```
+    """
+
+    __slots__ = ("handle", "writer", "first", "records")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            handle: str = "",
+            writer: int = 0,
+            first: int = 0,
+            records: ByteBatch | None = None,
+        ) -> None:
+            pass
+
+        handle: str
+        writer: int
+        first: int
+        records: ByteBatch | None
+
+_SpillAppendResponseFields: TypeAlias = Literal["writer"]
+
+class SpillAppendResponse(Message[_SpillAppendResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillAppendResponse
+    ```
+
+    Attributes:
+        writer:
+            Number of the writer.
+
+            ```proto
+            uint64 writer = 1;
+            ```
+    """
+
+    __slots__ = ("writer",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            writer: int = 0,
+        ) -> None:
+            pass
+
+        writer: int
+
+_SpillFetchRequestFields: TypeAlias = Literal["handle", "from", "to"]
+
+class SpillFetchRequest(Message[_SpillFetchRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillFetchRequest
+    ```
+
+    Attributes:
+        handle:
+            SpillStatus.handle.
+
+            ```proto
+            string handle = 1;
+            ```
+        from_:
+            Index of the first record to read, from 0.
+
+            ```proto
+            uint64 from = 2;
+            ```
+        to:
+            Index after the last record to read. Absent: the store's present size.
+
+            ```proto
+            optional uint64 to = 3;
+            ```
+    """
+
+    __slots__ = ("handle", "from_", "to")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            handle: str = "",
+            from_: int = 0,
+            to: int | None = None,
+        ) -> None:
+            pass
+
+        handle: str
+        from_: int
+        to: int
+
+_SpillFetchResponseFields: TypeAlias = Literal["records", "to"]
+
+class SpillFetchResponse(Message[_SpillFetchResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillFetchResponse
+    ```
+
+    Attributes:
+        records:
+            The records from the index `from`. Empty only if `from` has reached `to`.
+
+            ```proto
+            optional hedgerow.v1.ByteBatch records = 1;
+            ```
+        to:
+            The `to` that applied. Pass it in the next calls, to read the records that existed when you began.
+
+            ```proto
+            uint64 to = 2;
+            ```
+    """
+
+    __slots__ = ("records", "to")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            records: ByteBatch | None = None,
+            to: int = 0,
+        ) -> None:
+            pass
+
+        records: ByteBatch | None
+        to: int
+
+_SpillFreeRequestFields: TypeAlias = Literal["handle"]
+
+class SpillFreeRequest(Message[_SpillFreeRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillFreeRequest
+    ```
+
+    Attributes:
+        handle:
+            SpillStatus.handle.
+
+            ```proto
+            string handle = 1;
+            ```
+    """
+
+    __slots__ = ("handle",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            handle: str = "",
+        ) -> None:
+            pass
+
+        handle: str
+
+_SpillFreeResponseFields: TypeAlias = NoReturn
+
+class SpillFreeResponse(Message[_SpillFreeResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SpillFreeResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
 
 _BatchReadsRequestFields: TypeAlias = Literal["calls"]
 
@@ -6792,7 +7608,7 @@ class StateHandler(Message[_StateHandlerFields]):
         version: int
         max_concurrent_alarms: int
 
-_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions"]
+_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions", "relays_streams"]
 
 class AttachResponse(Message[_AttachResponseFields]):
     """
@@ -6861,9 +7677,15 @@ class AttachResponse(Message[_AttachResponseFields]):
             ```proto
             optional bool checks_state_versions = 10;
             ```
+        relays_streams:
+            True confirms the roles for streams. An older node ignores them: detach if the user gave a handler of streams.
+
+            ```proto
+            optional bool relays_streams = 11;
+            ```
     """
 
-    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions")
+    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions", "relays_streams")
 
     if TYPE_CHECKING:
 
@@ -6880,6 +7702,7 @@ class AttachResponse(Message[_AttachResponseFields]):
             max_message_bytes: int = 0,
             runs_steps: bool | None = None,
             checks_state_versions: bool | None = None,
+            relays_streams: bool | None = None,
         ) -> None:
             pass
 
@@ -6893,6 +7716,7 @@ class AttachResponse(Message[_AttachResponseFields]):
         max_message_bytes: int
         runs_steps: bool
         checks_state_versions: bool
+        relays_streams: bool
 
 _RenewAttachmentRequestFields: TypeAlias = Literal["attachment", "sequence", "applied", "in_use", "roles", "task_failures"]
 
@@ -7124,7 +7948,7 @@ class Grants(Message[_GrantsFields]):
         leader_token: str
         shard_tokens: dict[int, str]
 
-_ProcessRolesFields: TypeAlias = Literal["leads", "owns", "handles_send", "handles_broadcast", "handles_key", "has_leader_task"]
+_ProcessRolesFields: TypeAlias = Literal["leads", "owns", "handles_send", "handles_broadcast", "handles_key", "has_leader_task", "handles_stream", "handles_stream_broadcast"]
 
 class ProcessRoles(Message[_ProcessRolesFields]):
     """
@@ -7172,9 +7996,21 @@ class ProcessRoles(Message[_ProcessRolesFields]):
             ```proto
             optional bool has_leader_task = 6;
             ```
+        handles_stream:
+            Whether the process handles streams to the leader. Needs `leads`.
+
+            ```proto
+            optional bool handles_stream = 7;
+            ```
+        handles_stream_broadcast:
+            Whether the process handles streams to all members.
+
+            ```proto
+            optional bool handles_stream_broadcast = 8;
+            ```
     """
 
-    __slots__ = ("leads", "owns", "handles_send", "handles_broadcast", "handles_key", "has_leader_task")
+    __slots__ = ("leads", "owns", "handles_send", "handles_broadcast", "handles_key", "has_leader_task", "handles_stream", "handles_stream_broadcast")
 
     if TYPE_CHECKING:
 
@@ -7187,6 +8023,8 @@ class ProcessRoles(Message[_ProcessRolesFields]):
             handles_broadcast: bool = False,
             handles_key: bool = False,
             has_leader_task: bool | None = None,
+            handles_stream: bool | None = None,
+            handles_stream_broadcast: bool | None = None,
         ) -> None:
             pass
 
@@ -7196,6 +8034,8 @@ class ProcessRoles(Message[_ProcessRolesFields]):
         handles_broadcast: bool
         handles_key: bool
         has_leader_task: bool
+        handles_stream: bool
+        handles_stream_broadcast: bool
 
 _WatchAttachmentRequestFields: TypeAlias = Literal["attachment", "received", "sequence"]
 
@@ -7306,7 +8146,7 @@ class WatchAttachmentResponse(Message[_WatchAttachmentResponseFields]):
         renew_now: bool
         gap: bool
 
-_DeliveryFields: TypeAlias = Literal["number", "kind", "data", "id", "attempt", "from", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate", "step"]
+_DeliveryFields: TypeAlias = Literal["number", "kind", "data", "id", "attempt", "from", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate", "step", "stream"]
 
 class Delivery(Message[_DeliveryFields]):
     """
@@ -7398,9 +8238,15 @@ class Delivery(Message[_DeliveryFields]):
             ```proto
             optional hedgerow.v1.StepInput step = 14;
             ```
+        stream:
+            Present for the kinds of streams. Such a delivery has no `data` and no timeout.
+
+            ```proto
+            optional hedgerow.v1.DeliveredStream stream = 15;
+            ```
     """
 
-    __slots__ = ("number", "kind", "data", "id", "attempt", "from_", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate", "step")
+    __slots__ = ("number", "kind", "data", "id", "attempt", "from_", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate", "step", "stream")
 
     if TYPE_CHECKING:
 
@@ -7421,6 +8267,7 @@ class Delivery(Message[_DeliveryFields]):
             traceparent: str = "",
             tracestate: str = "",
             step: StepInput | None = None,
+            stream: DeliveredStream | None = None,
         ) -> None:
             pass
 
@@ -7438,6 +8285,48 @@ class Delivery(Message[_DeliveryFields]):
         traceparent: str
         tracestate: str
         step: StepInput | None
+        stream: DeliveredStream | None
+
+_DeliveredStreamFields: TypeAlias = Literal["id", "metadata"]
+
+class DeliveredStream(Message[_DeliveredStreamFields]):
+    """
+    A stream for an attached process. Read it with ReadStream, and reply with WriteStream. When the node has accepted all
+    replies, end the stream with the delivery's result: an empty `reply`, or a `failure`.
+
+    ```proto
+    message hedgerow.v1.DeliveredStream
+    ```
+
+    Attributes:
+        id:
+            Id of the stream, for those calls.
+
+            ```proto
+            string id = 1;
+            ```
+        metadata:
+            The sender's data for the handler.
+
+            ```proto
+            map<string, string> metadata = 2;
+            ```
+    """
+
+    __slots__ = ("id", "metadata")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            id: str = "",
+            metadata: dict[str, str] | None = None,
+        ) -> None:
+            pass
+
+        id: str
+        metadata: dict[str, str]
 
 _StepInputFields: TypeAlias = Literal["prefix", "state", "is_alarm", "alarm_time", "time_ms"]
 
@@ -8051,16 +8940,30 @@ class DeliveryKind(Enum):
             ```proto
             DELIVERY_KIND_KEY = 3
             ```
+        STREAM:
+            A stream to the leader.
+
+            ```proto
+            DELIVERY_KIND_STREAM = 4
+            ```
+        STREAM_BROADCAST:
+            A stream to all members.
+
+            ```proto
+            DELIVERY_KIND_STREAM_BROADCAST = 5
+            ```
     """
 
     UNSPECIFIED = 0
     SEND = 1
     BROADCAST = 2
     KEY = 3
+    STREAM = 4
+    STREAM_BROADCAST = 5
 
 
 _DESC = file_desc(
-    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xae\x04\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n\x0chandler_gaps\x18\r \x03(\x0b2\x17.hedgerow.v1.HandlerGapR\x0bhandlerGapsB\n\n\x08_problemB\t\n\x07_attach"b\n\nHandlerGap\x12\x12\n\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"3\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes"R\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory".\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"\xaa\x01\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n\x0blate_causes\x18\x05 \x03(\x0b2\x1b.hedgerow.v1.LateAlarmCauseR\nlateCauses"b\n\x0eLateAlarmCause\x12\x12\n\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\x84\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xb0\x01\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error"B\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after"C\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"l\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"\xf3\x01\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n\x07version\x18\x04 \x01(\rH\x00R\x07version\x88\x01\x01\x127\n\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01B\n\n\x08_versionB\x18\n\x16_max_concurrent_alarms"\xa0\x03\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01\x127\n\x15checks_state_versions\x18\n \x01(\x08H\x01R\x13checksStateVersions\x88\x01\x01B\r\n\x0b_runs_stepsB\x18\n\x16_checks_state_versions"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xea\x01\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01B\x12\n\x10_has_leader_task"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\x88\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step"\xc8\x01\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n\x07time_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01B\x08\n\x06_stateB\n\n\x08_time_ms"\xd6\x01\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06delete\x12#\n\x0balarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01B\x08\n\x06_stateB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xe9\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06changeB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xb2\x02\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejectionB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xbf&\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
+    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xae\x04\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n\x0chandler_gaps\x18\r \x03(\x0b2\x17.hedgerow.v1.HandlerGapR\x0bhandlerGapsB\n\n\x08_problemB\t\n\x07_attach"b\n\nHandlerGap\x12\x12\n\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"\x93\x01\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05error\x12"\n\nerror_code\x18\x04 \x01(\tH\x01R\terrorCode\x88\x01\x01B\t\n\x07outcomeB\r\n\x0b_error_code"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"=\n\tByteBatch\x12\x16\n\x06values\x18\x01 \x01(\x0cR\x06values\x12\x18\n\x07offsets\x18\x02 \x01(\x0cR\x07offsets"\xd0\x01\n\x11OpenStreamRequest\x12H\n\x08metadata\x18\x01 \x03(\x0b2,.hedgerow.v1.OpenStreamRequest.MetadataEntryR\x08metadata\x124\n\x07members\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StreamMembersR\x07members\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"N\n\rStreamMembers\x12\x1b\n\tskip_self\x18\x01 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x02 \x03(\tR\nonlySendTo"X\n\x12OpenStreamResponse\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes"\x8e\x01\n\x12WriteStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x122\n\x08messages\x18\x03 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x12\x10\n\x03end\x18\x04 \x01(\x08R\x03end"I\n\x13WriteStreamResponse\x12\x1a\n\x08accepted\x18\x01 \x01(\x08R\x08accepted\x12\x16\n\x06closed\x18\x02 \x01(\x08R\x06closed"G\n\x11ReadStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence"\x8b\x01\n\x12ReadStreamResponse\x12-\n\x05parts\x18\x01 \x03(\x0b2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n\x03end\x18\x02 \x01(\x08R\x03end\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure"\x8a\x01\n\nStreamPart\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x122\n\x08messages\x18\x02 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure",\n\x12CloseStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream"\x15\n\x13CloseStreamResponse"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"3\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes"R\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory".\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"\xaa\x01\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n\x0blate_causes\x18\x05 \x03(\x0b2\x1b.hedgerow.v1.LateAlarmCauseR\nlateCauses"b\n\x0eLateAlarmCause\x12\x12\n\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\x84\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xb0\x01\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error"B\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after"C\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\x93\x05\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach\x12\x1b\n\x06handle\x18\x0c \x01(\tH\x00R\x06handle\x88\x01\x01\x12-\n\x10max_record_bytes\x18\r \x01(\rH\x01R\x0emaxRecordBytes\x88\x01\x01\x12$\n\x0bmemory_used\x18\x0e \x01(\x04H\x02R\nmemoryUsed\x88\x01\x01\x12 \n\tdisk_used\x18\x0f \x01(\x04H\x03R\x08diskUsed\x88\x01\x01B\t\n\x07_handleB\x13\n\x11_max_record_bytesB\x0e\n\x0c_memory_usedB\x0c\n\n_disk_used"i\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n\x08segments\x18\x03 \x01(\rH\x00R\x08segments\x88\x01\x01B\x0b\n\t_segments":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"X\n\x10SpillOpenRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits"C\n\x11SpillOpenResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"(\n\x10SpillFindRequest\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store"C\n\x11SpillFindResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"\x8c\x01\n\x12SpillAppendRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x16\n\x06writer\x18\x02 \x01(\x04R\x06writer\x12\x14\n\x05first\x18\x03 \x01(\x04R\x05first\x120\n\x07records\x18\x04 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records"-\n\x13SpillAppendResponse\x12\x16\n\x06writer\x18\x01 \x01(\x04R\x06writer"[\n\x11SpillFetchRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from\x12\x13\n\x02to\x18\x03 \x01(\x04H\x00R\x02to\x88\x01\x01B\x05\n\x03_to"V\n\x12SpillFetchResponse\x120\n\x07records\x18\x01 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to"*\n\x10SpillFreeRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle"\x13\n\x11SpillFreeResponse"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"l\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"\xf3\x01\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n\x07version\x18\x04 \x01(\rH\x00R\x07version\x88\x01\x01\x127\n\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01B\n\n\x08_versionB\x18\n\x16_max_concurrent_alarms"\xdf\x03\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01\x127\n\x15checks_state_versions\x18\n \x01(\x08H\x01R\x13checksStateVersions\x88\x01\x01\x12*\n\x0erelays_streams\x18\x0b \x01(\x08H\x02R\rrelaysStreams\x88\x01\x01B\r\n\x0b_runs_stepsB\x18\n\x16_checks_state_versionsB\x11\n\x0f_relays_streams"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x85\x03\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01\x12*\n\x0ehandles_stream\x18\x07 \x01(\x08H\x01R\rhandlesStream\x88\x01\x01\x12=\n\x18handles_stream_broadcast\x18\x08 \x01(\x08H\x02R\x16handlesStreamBroadcast\x88\x01\x01B\x12\n\x10_has_leader_taskB\x11\n\x0f_handles_streamB\x1b\n\x19_handles_stream_broadcast"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xbe\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step\x124\n\x06stream\x18\x0f \x01(\x0b2\x1c.hedgerow.v1.DeliveredStreamR\x06stream"\xa6\x01\n\x0fDeliveredStream\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12F\n\x08metadata\x18\x02 \x03(\x0b2*.hedgerow.v1.DeliveredStream.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xc8\x01\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n\x07time_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01B\x08\n\x06_stateB\n\n\x08_time_ms"\xd6\x01\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06delete\x12#\n\x0balarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01B\x08\n\x06_stateB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xe9\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06changeB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xb2\x02\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejectionB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*\xb7\x01\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x03\x12\x18\n\x14DELIVERY_KIND_STREAM\x10\x04\x12"\n\x1eDELIVERY_KIND_STREAM_BROADCAST\x10\x052\x86,\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12M\n\nOpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n\x0bWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n\nReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12P\n\x0bCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12J\n\tSpillOpen\x12\x1d.hedgerow.v1.SpillOpenRequest\x1a\x1e.hedgerow.v1.SpillOpenResponse\x12J\n\tSpillFind\x12\x1d.hedgerow.v1.SpillFindRequest\x1a\x1e.hedgerow.v1.SpillFindResponse\x12P\n\x0bSpillAppend\x12\x1f.hedgerow.v1.SpillAppendRequest\x1a .hedgerow.v1.SpillAppendResponse\x12M\n\nSpillFetch\x12\x1e.hedgerow.v1.SpillFetchRequest\x1a\x1f.hedgerow.v1.SpillFetchResponse\x12J\n\tSpillFree\x12\x1d.hedgerow.v1.SpillFreeRequest\x1a\x1e.hedgerow.v1.SpillFreeResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
     [
         duration_pb.desc(),
         timestamp_pb.desc(),
@@ -8116,6 +9019,17 @@ _DESC = file_desc(
         "StreamBroadcastOpen": StreamBroadcastOpen,
         "StreamBroadcastResponse": StreamBroadcastResponse,
         "StreamFailure": StreamFailure,
+        "ByteBatch": ByteBatch,
+        "OpenStreamRequest": OpenStreamRequest,
+        "StreamMembers": StreamMembers,
+        "OpenStreamResponse": OpenStreamResponse,
+        "WriteStreamRequest": WriteStreamRequest,
+        "WriteStreamResponse": WriteStreamResponse,
+        "ReadStreamRequest": ReadStreamRequest,
+        "ReadStreamResponse": ReadStreamResponse,
+        "StreamPart": StreamPart,
+        "CloseStreamRequest": CloseStreamRequest,
+        "CloseStreamResponse": CloseStreamResponse,
         "WatchLogRequest": WatchLogRequest,
         "WatchLogResponse": WatchLogResponse,
         "WatchPrefixRequest": WatchPrefixRequest,
@@ -8207,6 +9121,16 @@ _DESC = file_desc(
         "SpillCloseResponse": SpillCloseResponse,
         "SpillStatsRequest": SpillStatsRequest,
         "SpillStatsResponse": SpillStatsResponse,
+        "SpillOpenRequest": SpillOpenRequest,
+        "SpillOpenResponse": SpillOpenResponse,
+        "SpillFindRequest": SpillFindRequest,
+        "SpillFindResponse": SpillFindResponse,
+        "SpillAppendRequest": SpillAppendRequest,
+        "SpillAppendResponse": SpillAppendResponse,
+        "SpillFetchRequest": SpillFetchRequest,
+        "SpillFetchResponse": SpillFetchResponse,
+        "SpillFreeRequest": SpillFreeRequest,
+        "SpillFreeResponse": SpillFreeResponse,
         "BatchReadsRequest": BatchReadsRequest,
         "BatchReadsResponse": BatchReadsResponse,
         "BatchWritesRequest": BatchWritesRequest,
@@ -8228,6 +9152,7 @@ _DESC = file_desc(
         "WatchAttachmentRequest": WatchAttachmentRequest,
         "WatchAttachmentResponse": WatchAttachmentResponse,
         "Delivery": Delivery,
+        "DeliveredStream": DeliveredStream,
         "StepInput": StepInput,
         "StepChange": StepChange,
         "Rejection": Rejection,

@@ -39,13 +39,11 @@ async function expectOutlasted(
   const { node, log } = await startLeader(url, newTables());
   await using held = await node.lock("job", { leaseMs: 60_000 }).acquire();
   const key = "watched";
-  // A connection attempt in progress may have read the valid password.
+  await begin();
   await until("the log names the cause", async () => {
-    await begin();
     await Promise.allSettled([node.get(key, { timeoutMs: 200 })]);
     return log().includes(cause);
   });
-  await begin();
   const [version] = lookedAtLater([node.watch(key, { fromId: "" })[Symbol.asyncIterator]().next()]);
   await expect(node.get(key, { timeoutMs: 200 })).rejects.not.toHaveProperty(
     "code",
@@ -80,12 +78,14 @@ describeWithPostgres("a running node whose connections are refused", () => {
     await server.sql("SELECT pg_reload_conf()");
     const proxy = await proxyBefore(server);
     const file = join(server.folder, "password");
-    const repair = (): void => writeFileSync(file, "valid");
-    const refuse = (): void => {
+    const repair = (): void => writeFileSync(file, "rotated");
+    const refuse = async (): Promise<void> => {
       spoil(file);
+      // A connection attempt in progress has read the valid password, and may use it again.
+      await server.sql("ALTER ROLE app PASSWORD 'rotated'");
       proxy.switchTo(server);
     };
-    repair();
+    writeFileSync(file, "valid");
     await expectOutlasted(`${urlOf(proxy, "app")}?password_file=${file}`, cause, refuse, repair);
   });
 

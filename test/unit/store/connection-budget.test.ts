@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
 import { ConnectionBudget } from "../../../src/store/postgres/connection/connection-budget.ts";
 import type { ConnectionLimit } from "../../../src/store/postgres/connection/connection-census.ts";
 import {
@@ -99,4 +100,21 @@ test("if too many members join, the node asks the server again and warns once", 
     expect.stringContaining("40 nodes need 80 connections and the server allows 97"),
   ]);
   expect(world.censuses).toBe(2);
+});
+
+test.each([
+  ["store_failed", 1],
+  ["unavailable", 0],
+] as const)("censuses that keep failing with %s cause %i warnings", async (code, warnings) => {
+  const clock = new ManualClock();
+  const logger = new RecordingLogger();
+  const budget = new ConnectionBudget(clock, logger);
+  const take = () => Promise.reject(new HedgerowError(code, "failing on purpose"));
+  budget.start({ census: { take }, position: () => ({ members: 3, isLeader: false }) });
+  for (let i = 0; i < 3; i++) {
+    await Bun.sleep(0);
+    clock.pass(1_000);
+    budget.onDemand();
+  }
+  expect(logger.lines.filter((line) => line.includes("set pool_size"))).toHaveLength(warnings);
 });

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../errors.ts";
+import { HedgerowError, messageOf } from "../../../errors.ts";
 import type { Logger } from "../../../observe/logger.ts";
 import type { Clock } from "../../../runtime/runtime.ts";
 import type { ClusterPosition } from "../../ports.ts";
@@ -17,7 +17,7 @@ const STALE_SIZE = 3;
 const REUSE_MS = 50;
 /** Spread of the smallest pools' connections beyond the size, in milliseconds. */
 const SPREAD_MS = { perNode: 70, max: 2_000 };
-/** Milliseconds between two warnings of too many nodes. */
+/** Milliseconds between two warnings. */
 const WARNING_PAUSE_MS = 600_000;
 
 const SMALLEST: Allowance = { size: POOL_SIZE.min, growTo: POOL_SIZE.min, spreadMs: SPREAD_MS.max };
@@ -75,11 +75,26 @@ export class ConnectionBudget implements PoolBudget {
       this.#countedAt = this.clock.now();
       this.#computedAt = Number.NEGATIVE_INFINITY;
     } catch (error) {
-      // The node's other calls report an outage.
-      this.logger.debug("cannot count the connections", { error: messageOf(error) });
+      this.#reportFailedCensus(error);
     }
     this.#askedAt = this.clock.now();
     this.onCensus();
+  }
+
+  #reportFailedCensus(error: unknown): void {
+    const problem = "cannot count the server's connections";
+    const fields = { error: messageOf(error) };
+    const now = this.clock.now();
+    // The node's other calls report an outage.
+    if (!HedgerowError.is(error, "store_failed") || now - this.#warnedAt < WARNING_PAUSE_MS) {
+      this.logger.debug(problem, fields);
+      return;
+    }
+    this.#warnedAt = now;
+    this.logger.warn(
+      `${problem}, so the pool stays small: set pool_size in the store's URL`,
+      fields,
+    );
   }
 
   #update({ members, isLeader }: ClusterPosition, now: number): void {

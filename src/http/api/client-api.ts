@@ -13,7 +13,7 @@ import {
   type ServiceImpl,
 } from "@connectrpc/connect";
 import type { BroadcastReply } from "../../api/messages.ts";
-import { messageOf } from "../../errors.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
 import {
   type BroadcastRequest,
   type BroadcastResponseSchema,
@@ -283,9 +283,9 @@ function withHedgerowReason(signal: AbortSignal): AbortSignal {
 
 function replyToWire(reply: BroadcastReply): MessageInitShape<typeof BroadcastResponseSchema> {
   const { node } = reply;
-  return "error" in reply
-    ? { node, outcome: { case: "error", value: messageOf(reply.error) } }
-    : { node, outcome: { case: "data", value: reply.data } };
+  if (!("error" in reply)) return { node, outcome: { case: "data", value: reply.data } };
+  const { code, message } = HedgerowError.from(reply.error);
+  return { node, outcome: { case: "error", value: message }, errorCode: code };
 }
 
 function ownerResponse({

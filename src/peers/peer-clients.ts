@@ -24,6 +24,7 @@ import type { TlsMaterial } from "../tls/tls.ts";
 import { Call, type Callee, type CallTarget, canceledError, encodeCallMessage } from "./call.ts";
 import { ClusterId } from "./cluster-id.ts";
 import { isContact } from "./contacts.ts";
+import { isForwarded, maxBytesOf } from "./forwarded-calls.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import type { Isolation } from "./isolation.ts";
 import { LagMeter } from "./lag-meter.ts";
@@ -113,7 +114,8 @@ export class PeerClients implements Peers {
       if (target.isContact) this.#context.lag.start();
       if (signal?.aborted) throw canceledError(`${what} to ${to}`, signal);
       const timeoutMs = Math.min(wanted ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS);
-      const message = encodeRequest(method.input, request, this.#context.maxCallBytes);
+      const maxBytes = maxBytesOf(method, this.#context.maxCallBytes);
+      const message = encodeRequest(method.input, request, maxBytes);
       peer.send(
         new Call(peer, target, message, timeoutMs, signal, resolve, reject, what, marginMs),
       );
@@ -206,8 +208,8 @@ export class PeerClients implements Peers {
 type PeerContext = SessionContext & LinkContext;
 
 /**
- * `calls` carries small requests. `bulk` carries streams and large requests. `carry` carries the streams to an older
- * release.
+ * `calls` carries small requests. `bulk` carries streams, large requests and clients' forwarded calls. `carry` carries
+ * the streams to an older release.
  */
 type LinkPurpose = "calls" | "bulk" | "carry";
 
@@ -254,7 +256,8 @@ class Peer implements Callee, LinkOwner {
       this.#unary.add(call);
       return;
     }
-    this.#link(call.request.length > SMALL_CALL_BYTES ? "bulk" : "calls").calls?.add(call);
+    const isBulk = call.request.length > SMALL_CALL_BYTES || isForwarded(call.target.desc);
+    this.#link(isBulk ? "bulk" : "calls").calls?.add(call);
   }
 
   /** See `Peers.stream`. */

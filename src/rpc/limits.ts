@@ -6,6 +6,12 @@ export const MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
 /** Allowed values for the largest message, in bytes. */
 export const MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 } as const;
 
+/**
+ * Maximum bytes of a client's request or reply between nodes: the largest message of any node, a batch before it, and
+ * other fields. The client listener and the handler apply the limits of their own nodes.
+ */
+export const MAX_FORWARDED_BYTES = MESSAGE_LIMIT_RANGE.max + 2 * 1024 * 1024;
+
 /** Maximum bytes of an encoded request or reply, if messages may have `maxMessageBytes`. */
 export function callBytesFor(maxMessageBytes: number): number {
   return Math.max(MAX_CALL_BYTES, maxMessageBytes + 64 * 1024);

@@ -5501,6 +5501,7 @@ async function* fromArray(items) {
 // src/rpc/limits.ts
 var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
 var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
+var MAX_FORWARDED_BYTES = MESSAGE_LIMIT_RANGE.max + 2 * 1024 * 1024;
 var MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
 var SLOWEST_RATE = 0.95;
 

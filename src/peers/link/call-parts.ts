@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
+import { MAX_FORWARDED_BYTES } from "../../rpc/limits.ts";
 import { type CallMessage, NO_BYTES, type ReceivedCallFrame, ZERO_COPY_BYTES } from "./frames.ts";
-import { MAX_ENVELOPE_BYTES } from "./limits.ts";
 import type { Link } from "./link.ts";
 
 const PART_BYTES = ZERO_COPY_BYTES;
@@ -45,7 +45,7 @@ export class CallParts {
 
   /** Confirms a part. Returns the message when it is complete. Throws `invalid_argument` for parts that do not fit. */
   receive({ id, message: part, totalBytes = 0 }: ReceivedCallFrame): Uint8Array | null {
-    if (totalBytes > MAX_ENVELOPE_BYTES) throw malformedPartError();
+    if (totalBytes > MAX_FORWARDED_BYTES) throw malformedPartError();
     this.link.sendCallNotice({ credit: part.length });
     if (this.#receiving?.id !== id) {
       const bytes = new Uint8Array(Buffer.allocUnsafeSlow(totalBytes).buffer, 0, totalBytes);

@@ -16,6 +16,7 @@ import {
   decodeCallMessage,
   encodeCallMessage,
 } from "../call.ts";
+import { maxBytesOf } from "../forwarded-calls.ts";
 import { CallParts } from "./call-parts.ts";
 import type { CallFrameFields, CallMessage, ReceivedCallFrame } from "./frames.ts";
 import {
@@ -374,7 +375,7 @@ export class IncomingCalls implements LinkCalls {
 
   /** Returns the error for a request that exceeds a limit, or null. */
   #limitError({ method }: CountedRoute, bytes: number): HedgerowError | null {
-    const { maxCallBytes } = this.service;
+    const maxCallBytes = maxBytesOf(method, this.service.maxCallBytes);
     if (bytes > maxCallBytes) return requestTooLargeError(maxCallBytes);
     if (this.isBacklogged) {
       const message = `${method.name}: too many replies to this caller are unread: try again later`;
@@ -386,7 +387,7 @@ export class IncomingCalls implements LinkCalls {
 
   #succeed(call: IncomingCall, message: Message): void {
     if (!this.#calls.has(call.id)) return;
-    const { maxCallBytes } = this.service;
+    const maxCallBytes = maxBytesOf(call.route.method, this.service.maxCallBytes);
     let reply: CallMessage;
     try {
       const withheld = this.replyError(call.route);

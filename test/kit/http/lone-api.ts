@@ -3,6 +3,7 @@ import { type ClientApi, createClientApi } from "../../../src/http/api/client-ap
 import type { HedgerowNode } from "../../../src/api/node.ts";
 import { ClientMemory } from "../../../src/concurrency/client-memory.ts";
 import { BatchSizes } from "../../../src/node/batch-sizes.ts";
+import { CallForwarder } from "../../../src/node/call-forwarder.ts";
 import { FeedDirectory } from "../../../src/node/feed-directory.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
 import type { ClientParts } from "../../../src/node/core.ts";
@@ -20,17 +21,14 @@ export function loneHolds(clock: Clock): HoldDirectory {
 
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
+  const lone = { self: "lone:1", peers: {} as Peers, random: webRandom(), others: () => [] };
   return {
     alarms: null,
     attachServer: null,
     batchSizes: new BatchSizes(),
     clientMemory: new ClientMemory(clock, silentLogger),
-    feeds: new FeedDirectory({
-      self: "lone:1",
-      peers: {} as Peers,
-      random: webRandom(),
-      others: () => [],
-    }),
+    feeds: new FeedDirectory(lone),
+    forwarder: new CallForwarder({ ...lone, hasLeft: () => false }),
     holds: loneHolds(clock),
     waits: new ClientWaits({} as Peers, () => []),
     claims: missingPart("a list of locks"),

@@ -1993,6 +1993,11 @@ interface SpillLimits {
  */
 interface SpillStore extends AsyncDisposable {
     readonly name: string;
+    /**
+     * Names this store in the whole cluster, and no later store of the same name. With it a client writes and reads the
+     * store through any node.
+     */
+    readonly handle: string;
     /** Number of appended records. */
     readonly count: number;
     /** Maximum bytes of a record: the largest power of two up to a sixteenth of the larger limit, 4 KiB to 8 MiB. */
@@ -2273,7 +2278,8 @@ interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
      */
     spill(name: string, limits?: SpillLimits): SpillStore;
     /**
-     * Returns this node's spill store of this name. Throws `not_found` if it does not exist, and `stopped`.
+     * Returns this node's spill store of this name or handle. Throws `not_found` if it does not exist or belongs to
+     * another node, and `stopped`.
      *
      * @example
      * console.log(node.findSpill("orders").count, "records");

@@ -125,7 +125,8 @@ export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
    */
   spill(name: string, limits?: SpillLimits): SpillStore;
   /**
-   * Returns this node's spill store of this name. Throws `not_found` if it does not exist, and `stopped`.
+   * Returns this node's spill store of this name or handle. Throws `not_found` if it does not exist or belongs to
+   * another node, and `stopped`.
    *
    * @example
    * console.log(node.findSpill("orders").count, "records");

@@ -24,6 +24,11 @@ export interface SpillLimits {
  */
 export interface SpillStore extends AsyncDisposable {
   readonly name: string;
+  /**
+   * Names this store in the whole cluster, and no later store of the same name. With it a client writes and reads the
+   * store through any node.
+   */
+  readonly handle: string;
   /** Number of appended records. */
   readonly count: number;
   /** Maximum bytes of a record: the largest power of two up to a sixteenth of the larger limit, 4 KiB to 8 MiB. */

@@ -7,6 +7,8 @@ export interface CallGates {
   readonly messages: CallGate;
   /** Messages that the handlers of keys send to keys. */
   readonly nestedMessages: CallGate;
+  /** Appends to spill stores, and fetches from them. */
+  readonly spill: CallGate;
 }
 
 /** Each gate admits `maxCalls`. */
@@ -15,5 +17,6 @@ export function callGates(maxCalls: number): CallGates {
     keys: new CallGate(maxCalls),
     messages: new CallGate(maxCalls),
     nestedMessages: new CallGate(maxCalls),
+    spill: new CallGate(maxCalls),
   };
 }

@@ -1,12 +1,13 @@
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { GetRequest, ListRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_BATCH_BYTES } from "../rpc/byte-batch.ts";
 import type { PeerRoute } from "../rpc/port.ts";
 import { ReplyReservation, type UnsentReplies } from "../rpc/unsent-replies.ts";
 import type { IdleControl } from "../rpc/server.ts";
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../limits.ts";
 import { MAX_API_BYTES } from "./limits.ts";
 
-const { get, list, send, sendToOwner } = HedgerowService.method;
+const { get, list, send, sendToOwner, spillFetch } = HedgerowService.method;
 /** Idle timeout, in seconds, of a connection that is being closed. */
 export const QUIET_SECONDS = 1;
 /** Maximum bytes of an entry with its id, timestamp and leader. */
@@ -19,15 +20,22 @@ export function maxReplyBytesFor(limit: bigint | number): number {
     : Math.min(MAX_API_BYTES, Math.max(1, Number(limit)) * MAX_ENTRY_BYTES);
 }
 
+function pageBytesOf({ limit, pageToken }: GetRequest | ListRequest): number {
+  return pageToken === undefined ? maxReplyBytesFor(limit) : MAX_ENTRY_BYTES;
+}
+
 /** Reserves memory for large replies before their calls begin. */
 export function withReservation(route: PeerRoute): PeerRoute {
-  if (route.method === get || route.method === list) {
+  if (route.method === get || route.method === list || route.method === spillFetch) {
     return {
       ...route,
       async handle(request, call) {
         const { signal, timeoutMs, reserveWithinMs = 0.9 * timeoutMs } = call;
-        const { limit, pageToken } = request as GetRequest | ListRequest;
-        const bytes = pageToken === undefined ? maxReplyBytesFor(limit) : MAX_ENTRY_BYTES;
+        // A single record above the size of a batch is counted once its size is known.
+        const bytes =
+          route.method === spillFetch
+            ? MAX_BATCH_BYTES
+            : pageBytesOf(request as GetRequest | ListRequest);
         await call.reply?.reserve(bytes, { signal, timeoutMs: reserveWithinMs });
         return await route.handle(request, call);
       },

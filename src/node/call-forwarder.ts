@@ -23,6 +23,8 @@ const { forwardCall } = ForwardService.method;
 
 /** Separates the random part of an id from the address of its node. */
 const AT = "@";
+/** A host name, a colon and a port. Errors repeat the address. */
+const MAX_ADDRESS_LENGTH = 260;
 /** The other node's timeout is shorter by up to these milliseconds, so its own error reaches the client. */
 const MARGIN_MS = 50;
 
@@ -122,7 +124,7 @@ export class CallForwarder {
 export function addressIn(id: string | null): Address | null {
   if (id === null || !id.includes(AT)) return null;
   const address = id.slice(id.indexOf(AT) + 1);
-  return isAddress(address) ? address : null;
+  return address.length <= MAX_ADDRESS_LENGTH && isAddress(address) ? address : null;
 }
 
 function goneError(noun: string, address: Address): HedgerowError {

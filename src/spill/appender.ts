@@ -1,6 +1,7 @@
 import { HedgerowError } from "../errors.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import type { Columns } from "./batch.ts";
 import { lostRecordsError } from "./errors.ts";
 import { MAX_PLACING } from "./limits.ts";
 import { freeLocation, noSpaceError, Placer, type PlacerOptions } from "./placer.ts";
@@ -47,6 +48,11 @@ export class Appender {
   append(record: Uint8Array): Promise<void> | undefined {
     const open = this.#open;
     return open?.append(record) === true ? undefined : this.#appendSlowly(record);
+  }
+
+  /** Takes the records from index `from` that fit into the open segment. Returns their number. The next one needs `append`. */
+  appendRun(records: Columns, from: number): number {
+    return this.#open?.appendRun(records, from) ?? 0;
   }
 
   /** Resolves when no move is in progress. The caller frees the segments. */

@@ -13,6 +13,7 @@ import { copyOf } from "./batch.ts";
 import { Budget } from "./budget.ts";
 import { Catalog, isRemote, type RemoteSegments, type StoredSegment } from "./catalog.ts";
 import { endedStoreError, stoppedError } from "./errors.ts";
+import { NumberedWriters } from "./handles/numbered-writers.ts";
 import { SegmentCache } from "./segment-cache.ts";
 import type { CompleteLimits } from "./limits.ts";
 import { Loader } from "./loader.ts";
@@ -27,6 +28,7 @@ export type Ending = "was closed" | "expired without use";
 
 /** Options of a store. All stores of the node share the budgets. */
 export interface StoreOptions extends Omit<AppenderOptions, "catalog" | "remote" | "closed"> {
+  readonly handle: string;
   /** null: there are no other nodes. */
   readonly leases: RemoteLeases | null;
   /** Called when the name is free again. */
@@ -46,14 +48,17 @@ const DEFAULT_AT_TIMEOUT_MS = 30_000;
  */
 export class LocalSpillStore implements SpillStore {
   readonly name: string;
+  readonly handle: string;
   readonly limits: CompleteLimits;
   readonly catalog = new Catalog();
+  readonly references: References;
+  readonly loader: Loader;
+  /** The writers of clients. */
+  readonly writers: NumberedWriters;
   readonly #memory: Budget;
   readonly #disk: Budget;
-  readonly #references: References;
   readonly #remote: RemoteSegments | null;
   readonly #appender: Appender;
-  readonly #loader: Loader;
   readonly #fetched: SegmentCache;
   /** Aborts when the store is closed, which ends its transfers. */
   readonly #closed = new AbortController();
@@ -64,20 +69,27 @@ export class LocalSpillStore implements SpillStore {
     const { expiryMs } = limits;
     const { catalog } = this;
     this.name = name;
+    this.handle = options.handle;
     this.limits = limits;
-    this.#references = new References(clock, expiryMs, () => {
+    this.references = new References(clock, expiryMs, () => {
       const why = endedStoreError(name, `has expired after ${expiryMs} ms without use`);
       void this.#end(why, "expired without use");
     });
     this.#remote = leases?.store(name, limits, catalog) ?? null;
-    this.#loader = new Loader(name, this.#remote, options.buffers);
-    this.#fetched = new SegmentCache(clock, this.#loader, this.#closed.signal);
+    this.loader = new Loader(name, this.#remote, options.buffers);
+    this.#fetched = new SegmentCache(clock, this.loader, this.#closed.signal);
     const memory = new Budget(limits.memoryBytes, options.memory);
     const disk = new Budget(limits.diskBytes, options.disk);
     this.#memory = memory;
     this.#disk = disk;
     const [remote, closed] = [this.#remote, this.#closed.signal];
     this.#appender = new Appender({ ...options, memory, disk, catalog, remote, closed });
+    this.writers = new NumberedWriters(name, this.#appender);
+  }
+
+  /** Aborts when the store is closed, with the error of later calls. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
   }
 
   get count(): number {
@@ -90,7 +102,7 @@ export class LocalSpillStore implements SpillStore {
 
   writer(): SpillWriter {
     this.#check();
-    const release = this.#references.take();
+    const release = this.references.take();
     const writer = new Writer(this.name, this.#appender, release);
     abandoned.register(writer, release);
     return writer;
@@ -112,7 +124,7 @@ export class LocalSpillStore implements SpillStore {
       const message = `spill store ${name}: no record ${index}: the store has ${catalog.count} records`;
       throw new HedgerowError("invalid_argument", message);
     }
-    const release = this.#references.take();
+    const release = this.references.take();
     const { clock } = this.options;
     using operation = new Operation(clock, "spill at", options, DEFAULT_AT_TIMEOUT_MS);
     try {
@@ -123,7 +135,7 @@ export class LocalSpillStore implements SpillStore {
         this.#check();
         return fetched;
       }
-      const loaded = await this.#loader.load(stored);
+      const loaded = await this.loader.load(stored);
       try {
         this.#check();
         return copyOf(loaded.content, index - stored.first);
@@ -146,7 +158,7 @@ export class LocalSpillStore implements SpillStore {
     const [memoryUsed, diskUsed] = [this.#memory.used, this.#disk.used];
     const { memoryBytes, diskBytes, expiryMs } = this.limits;
     const limits = { memoryBytes, diskBytes, expiryMs };
-    const { count: references } = this.#references;
+    const { count: references } = this.references;
     return { ...this.catalog.stats(), memoryUsed, diskUsed, limits, references };
   }
 
@@ -170,13 +182,12 @@ export class LocalSpillStore implements SpillStore {
   }
 
   #reader(options: SpillReadOptions): Reader {
-    const { catalog } = this;
-    const [loader, references, closed] = [this.#loader, this.#references, this.#closed.signal];
+    const { catalog, loader, references, closed } = this;
     return new Reader({ ...options, catalog, loader, references, closed });
   }
 
   async #close(why: HedgerowError, how: Ending): Promise<void> {
-    this.#references.end();
+    this.references.end();
     this.#closed.abort(why);
     const placed = this.#appender.close();
     for (const { location } of this.catalog.segments) freeLocation(location, this.#disk);

@@ -85,6 +85,26 @@ export class Segment implements Columns {
     return true;
   }
 
+  /** Appends the records from index `from` with one copy, as far as they need no pause and no more offsets. Returns their number. */
+  appendRun(records: Columns, from: number): number {
+    const { offsets, count } = this;
+    const given = records.offsets;
+    const start = given[from] as number;
+    const shift = this.end - start;
+    const most = Math.min(given.length - 1 - from, offsets.length - 1 - count);
+    let taken = 0;
+    for (; taken < most; taken++) {
+      const end = (given[from + taken + 1] as number) + shift;
+      if (end > this.#limit) break;
+      offsets[count + taken + 1] = end;
+    }
+    const values = records.values.subarray(start, given[from + taken]);
+    this.values.set(values, this.end);
+    this.count += taken;
+    this.end += values.length;
+    return taken;
+  }
+
   /**
    * Appends a record after a pause. Updates the checksum first, which takes a quarter of the time while the data is
    * in the cache.

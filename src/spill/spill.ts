@@ -8,7 +8,8 @@ import { checkName } from "../limits.ts";
 import type { SpillLimits, SpillStore } from "../api/spill.ts";
 import { Budget } from "./budget.ts";
 import { BufferPool } from "./buffer-pool.ts";
-import { stoppedError } from "./errors.ts";
+import { endedStoreError, stoppedError } from "./errors.ts";
+import { HANDLE_PREFIX, isHandle, refuseHandle } from "./handles/handle.ts";
 import { completeLimits, type Compression, otherLimit } from "./limits.ts";
 import { SegmentServer } from "./remote/segment-server.ts";
 import { RemoteLeases } from "./remote/remote-leases.ts";
@@ -19,6 +20,12 @@ const WHAT = "name of the spill store";
 /** Maximum closed stores to remember, which explain the error for a missing one. */
 const MAX_CLOSED = 1_000;
 
+interface ClosedStore {
+  readonly name: string;
+  readonly how: Ending;
+  readonly at: number;
+}
+
 export interface SpillOptions {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -27,6 +34,8 @@ export interface SpillOptions {
   readonly diskBytes: number;
   /** null: no disk. */
   readonly files: ScratchFiles | null;
+  /** Returns the id in a new store's handle, which names this node. Default: a number. */
+  readonly newId?: (() => string) | undefined;
   /** The other nodes. Absent: none. */
   readonly cluster?: SpillPeers | undefined;
   /** Compression of segments for other nodes. Default none. */
@@ -36,7 +45,7 @@ export interface SpillOptions {
 }
 
 /**
- * The spill stores of a node, by name.
+ * The spill stores of a node, by name and by handle.
  *
  * Each `LocalSpillStore` has its own limits within the node's budgets of memory and disk, and all share one
  * `BufferPool`. `RemoteLeases` keeps this node's segments alive on other nodes. The `SegmentServer` is its counterpart:
@@ -48,11 +57,12 @@ export class Spill {
   /** Stores segments for other nodes. */
   readonly host: SegmentServer;
   /** Options that all stores share. */
-  readonly #shared: Omit<StoreOptions, "name" | "limits" | "onEnded">;
+  readonly #shared: Omit<StoreOptions, "name" | "handle" | "limits" | "onEnded">;
   readonly #stores = new Map<string, LocalSpillStore>();
-  readonly #closed = new RecentMap<string, { readonly how: Ending; readonly at: number }>(
-    MAX_CLOSED,
-  );
+  readonly #byHandle = new Map<string, LocalSpillStore>();
+  readonly #closed = new RecentMap<string, ClosedStore>(MAX_CLOSED);
+  readonly #closedHandles = new RecentMap<string, ClosedStore>(MAX_CLOSED);
+  #created = 0;
   #stopped = false;
 
   constructor(private readonly options: SpillOptions) {
@@ -86,41 +96,68 @@ export class Spill {
    * Returns the store of this name, and creates it if necessary. Throws `other_limit` if it exists with limits other
    * than the given ones, `invalid_argument`, `stopped`.
    */
-  store(name: string, limits: SpillLimits = {}): SpillStore {
+  store(name: string, limits: SpillLimits = {}): LocalSpillStore {
     if (this.#stopped) throw stoppedError();
     const known = this.#stores.get(name);
     if (known !== undefined) {
       checkSame(known, limits);
       return known;
     }
+    refuseHandle(name, "give it to findSpill");
     checkName(name, WHAT);
+    const handle = `${HANDLE_PREFIX}${this.options.newId?.() ?? ++this.#created}`;
     const store = new LocalSpillStore({
       ...this.#shared,
       name,
+      handle,
       limits: completeLimits(limits, this.options),
       onEnded: (how) => {
         this.#stores.delete(name);
-        this.#closed.set(name, { how, at: this.options.clock.now() });
+        this.#byHandle.delete(handle);
+        const closed = { name, how, at: this.options.clock.now() };
+        this.#closed.set(name, closed);
+        this.#closedHandles.set(handle, closed);
       },
     });
     this.#stores.set(name, store);
+    this.#byHandle.set(handle, store);
     return store;
   }
 
   /**
-   * Returns the store of this name. Throws `not_found` if it does not exist, `invalid_argument` for an invalid name,
-   * `stopped`.
+   * Returns the store of this name or handle. Throws `not_found` if it does not exist on this node, `invalid_argument` for
+   * an invalid name, `stopped`.
    */
-  find(name: string): SpillStore {
+  find(nameOrHandle: string): LocalSpillStore {
     if (this.#stopped) throw stoppedError();
-    const store = this.#stores.get(name);
+    const store = this.#byHandle.get(nameOrHandle) ?? this.#stores.get(nameOrHandle);
     if (store !== undefined) return store;
+    throw isHandle(nameOrHandle)
+      ? this.#unknownHandleError(nameOrHandle)
+      : this.#unknownNameError(nameOrHandle);
+  }
+
+  #unknownNameError(name: string): HedgerowError {
     checkName(name, WHAT);
     const closed = this.#closed.get(name);
-    const detail = closed
-      ? `it ${closed.how} ${Math.round((this.options.clock.now() - closed.at) / 1e3)} s ago`
-      : "use the node that created it";
-    throw new HedgerowError("not_found", `no spill store ${name} on this node: ${detail}`);
+    const detail = closed ? `it ${this.#endOf(closed)}` : "use the node that created it";
+    return new HedgerowError("not_found", `no spill store ${name} on this node: ${detail}`);
+  }
+
+  #unknownHandleError(handle: string): HedgerowError {
+    const closed = this.#closedHandles.get(handle);
+    if (closed !== undefined) return endedStoreError(closed.name, this.#endOf(closed));
+    const self = this.options.cluster?.self;
+    const message =
+      self === undefined || handle.endsWith(`@${self}`)
+        ? "the spill store of this handle was closed, has expired, or has ended with its node: open a new one"
+        : "this handle names no spill store of this node: use it at the store's node, or through a client";
+    return new HedgerowError("not_found", message);
+  }
+
+  /** Such as "was closed 3 s ago". */
+  #endOf({ how, at }: ClosedStore): string {
+    return `${how} ${Math.round((this.options.clock.now() - at) / 1e3)} s ago`;
   }
 
   /** Returns all stores, sorted by name. Throws `stopped`. */

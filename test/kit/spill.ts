@@ -119,6 +119,7 @@ export function localStore(
   const disk = new Budget(limits.diskBytes);
   const store = new LocalSpillStore({
     name: "a",
+    handle: "hedgerow-spill:a",
     limits: completeLimits(limits, limits),
     clock: time,
     warner: new RateLimitedWarner(time, silentLogger),

@@ -63,14 +63,14 @@ import { loadOf, writeRoutes } from "./log-writes.ts";
 import { operatorRoutes } from "./operator.ts";
 import { withReservation } from "../reply-reservations.ts";
 import { scheduleRoutes } from "./schedules.ts";
-import { spillRead, spillStats, spillWrite } from "./spill.ts";
+import { spillClose, spillRead, spillStats, spillWrite } from "./spill.ts";
 import { streamGates } from "./stream-gates.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
 import { watchLog, watchMembers, watchPrefix } from "./watches.ts";
 
 const { method: methods } = HedgerowService;
-const { status, get, keys, list, send, owner, sendToOwner, spillClose } = methods;
+const { status, get, keys, list, send, owner, sendToOwner } = methods;
 
 /** The client API of a node. All listeners share one instance, so they also share the holds of their clients. */
 export interface ClientApi {
@@ -107,6 +107,8 @@ const GATED: ReadonlySet<DescMethod> = new Set([
   list,
   send,
   sendToOwner,
+  methods.spillAppend,
+  methods.spillFetch,
 ]);
 
 export function createClientApi(
@@ -165,10 +167,8 @@ export function createClientApi(
       return {};
     }),
     keepHoldRoute(holds),
-    serve(spillClose, async ({ name }) => {
-      await node.findSpill(name).close();
-      return {};
-    }),
+    ...parts.spillCalls.clientRoutes,
+    serve(methods.spillClose, (request) => spillClose(node, request)),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
     ...operatorRoutes(parts, (call) => callerOf(call, limits)),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
@@ -250,6 +250,7 @@ export function createClientApi(
 
 /** The limit towards which a call of a method in GATED counts. */
 function kindOf(method: DescMethod, request: unknown, call: ServedCall): keyof CallGates {
+  if (method === methods.spillAppend || method === methods.spillFetch) return "spill";
   if (method !== sendToOwner) return method === send ? "messages" : "keys";
   const callers = passedCallers((request as SendToOwnerRequest).callers, call.headers);
   return callers === "" ? "messages" : "nestedMessages";

@@ -1,27 +1,20 @@
-import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
-import {
-  type SpillLimits as WireLimits,
-  type SpillReadRequest,
-  type SpillReadResponseSchema,
-  type SpillStatsRequest,
-  type SpillStatsResponseSchema,
-  type SpillWriteRequest,
-  type SpillWriteResponseSchema,
-  SpillStatusSchema,
+import type {
+  SpillCloseRequest,
+  SpillReadRequest,
+  SpillReadResponseSchema,
+  SpillStatsRequest,
+  SpillStatsResponseSchema,
+  SpillWriteRequest,
+  SpillWriteResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../api/node.ts";
-import type {
-  SpillBatch,
-  SpillLimits,
-  SpillStore,
-  SpillWriter,
-  TierStats,
-} from "../../api/spill.ts";
+import type { SpillBatch, SpillLimits, SpillStore, SpillWriter } from "../../api/spill.ts";
 import { publicError } from "../../rpc/errors.ts";
-import { isExpiry, MAX_EXPIRY_MS, MIN_EXPIRY_MS, otherLimit } from "../../spill/limits.ts";
+import { limitsFromWire, openSpill, statusToWire } from "../../node/spill-wire.ts";
+import { refuseHandle } from "../../spill/handles/handle.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 
 /** Maximum bytes of the records in one message, except for a single record. */
@@ -42,11 +35,13 @@ export async function spillWrite(
   try {
     for await (const request of requests) {
       if (open === null) {
-        const limits = limitsOf(request.limits);
-        const known = foundSpill(node, request.name);
-        if (known !== null) checkSame(known, limits);
-        const store = node.spill(request.name, limits);
-        open = { store, writer: stack.use(store.writer()), created: known === null };
+        refuseHandle(request.name, "give it to SpillAppend");
+        const { store, created } = openSpill(
+          storesOf(node),
+          request.name,
+          limitsFromWire(request.limits),
+        );
+        open = { store, writer: stack.use(store.writer()), created };
       } else if (request.name !== "" && request.name !== open.store.name) {
         const message = `SpillWrite: this stream writes to ${open.store.name}: open a new stream for another store`;
         throw new HedgerowError("invalid_argument", message);
@@ -66,29 +61,14 @@ export async function spillWrite(
     throw new HedgerowError("invalid_argument", message);
   }
   await stack.disposeAsync(); // releases the store before the response
-  return { records, store: statusOf(open.store), created: open.created };
+  return { records, store: statusToWire(open.store), created: open.created };
 }
 
-function foundSpill(node: HedgerowNode, name: string): SpillStore | null {
-  try {
-    return node.findSpill(name);
-  } catch (error) {
-    if (HedgerowError.is(error, "not_found")) return null;
-    throw error;
-  }
-}
-
-/** Throws `other_limit` with this API's field names if the store has other limits. */
-function checkSame(store: SpillStore, given: SpillLimits): void {
-  const { limits } = store.stats();
-  const other = otherLimit(limits, given);
-  if (other === null) return;
-  const [field, ...values] =
-    other === "expiryMs"
-      ? ["limits.expiry", `${limits.expiryMs / 1e3}s`, `${(given.expiryMs ?? 0) / 1e3}s`]
-      : [`limits.${other}`, limits[other], given[other]];
-  const message = `spill store ${store.name} exists with ${field} ${values.join(", not ")}: SpillClose it first, or omit ${field}`;
-  throw new HedgerowError("other_limit", message);
+function storesOf(node: HedgerowNode) {
+  return {
+    store: (name: string, limits: SpillLimits) => node.spill(name, limits),
+    find: (name: string) => node.findSpill(name),
+  };
 }
 
 /**
@@ -111,16 +91,24 @@ export async function* spillRead(
   { name, from }: SpillReadRequest,
   { signal }: HandlerContext,
 ): AsyncGenerator<MessageInitShape<typeof SpillReadResponseSchema>> {
+  refuseHandle(name, "give it to SpillFetch");
   const reader = node.findSpill(name).reader({ from: Number(from), signal });
   for await (const batch of reader.batches()) yield* messagesOf(batch);
+}
+
+export async function spillClose(node: HedgerowNode, { name }: SpillCloseRequest): Promise<object> {
+  refuseHandle(name, "give it to SpillFree");
+  await node.findSpill(name).close();
+  return {};
 }
 
 export function spillStats(
   node: HedgerowNode,
   { name }: SpillStatsRequest,
 ): MessageInitShape<typeof SpillStatsResponseSchema> {
+  refuseHandle(name, "give it to SpillFind");
   const stores = name === "" ? node.spillStores().slice(0, MAX_STORES) : [node.findSpill(name)];
-  return { stores: stores.map(statusOf) };
+  return { stores: stores.map(statusToWire) };
 }
 
 /** Each message must be encoded before the next step, since its views are valid only until then. */
@@ -136,42 +124,4 @@ function* messagesOf(batch: SpillBatch) {
     }
     yield { first, records };
   }
-}
-
-function limitsOf(limits: WireLimits | undefined): SpillLimits {
-  const { memoryBytes, diskBytes, expiry } = limits ?? {};
-  if (expiry !== undefined && !isExpiry(durationMs(expiry))) {
-    const message = `limits.expiry ${durationMs(expiry) / 1e3}s: give whole milliseconds, ${MIN_EXPIRY_MS / 1e3}s to ${MAX_EXPIRY_MS / 1e3}s`;
-    throw new HedgerowError("invalid_argument", message);
-  }
-  return {
-    ...(memoryBytes !== undefined && { memoryBytes: Number(memoryBytes) }),
-    ...(diskBytes !== undefined && { diskBytes: Number(diskBytes) }),
-    ...(expiry !== undefined && { expiryMs: durationMs(expiry) }),
-  };
-}
-
-function statusOf(store: SpillStore) {
-  const { records, bytes, tiers, limits, references, lost, outOfReach } = store.stats();
-  return create(SpillStatusSchema, {
-    name: store.name,
-    limits: {
-      memoryBytes: BigInt(limits.memoryBytes),
-      diskBytes: BigInt(limits.diskBytes),
-      expiry: durationFromMs(limits.expiryMs),
-    },
-    references,
-    lost: BigInt(lost),
-    outOfReach: BigInt(outOfReach),
-    records: BigInt(records),
-    bytes: BigInt(bytes),
-    localMemory: tierToWire(tiers.localMemory),
-    localDisk: tierToWire(tiers.localDisk),
-    remoteMemory: tierToWire(tiers.remoteMemory),
-    remoteDisk: tierToWire(tiers.remoteDisk),
-  });
-}
-
-function tierToWire({ records, bytes }: TierStats) {
-  return { records: BigInt(records), bytes: BigInt(bytes) };
 }

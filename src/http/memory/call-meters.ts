@@ -37,6 +37,7 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.detach,
     methods.changeFeed,
     methods.spillClose,
+    methods.spillFree,
     methods.status,
   ].map(pathOf),
 );

@@ -7,6 +7,8 @@ import { CallForwarder } from "../../../src/node/call-forwarder.ts";
 import { FeedDirectory } from "../../../src/node/feed-directory.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
 import type { ClientParts } from "../../../src/node/core.ts";
+import { SpillCalls } from "../../../src/node/spill-calls.ts";
+import { Spill } from "../../../src/spill/spill.ts";
 import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
 import { HoldDirectory } from "../../../src/claim-admin/older-hold-directory.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
@@ -22,13 +24,17 @@ export function loneHolds(clock: Clock): HoldDirectory {
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
   const lone = { self: "lone:1", peers: {} as Peers, random: webRandom(), others: () => [] };
+  const forwarder = new CallForwarder({ ...lone, hasLeft: () => false });
+  const memory = new ClientMemory(clock, silentLogger);
+  const capacity = { memoryBytes: 2 ** 20, diskBytes: 0, files: null };
+  const spill = new Spill({ clock, logger: silentLogger, ...capacity });
   return {
     alarms: null,
     attachServer: null,
     batchSizes: new BatchSizes(),
-    clientMemory: new ClientMemory(clock, silentLogger),
+    clientMemory: memory,
     feeds: new FeedDirectory(lone),
-    forwarder: new CallForwarder({ ...lone, hasLeft: () => false }),
+    forwarder,
     holds: loneHolds(clock),
     waits: new ClientWaits({} as Peers, () => []),
     claims: missingPart("a list of locks"),
@@ -41,6 +47,7 @@ export function loneParts(clock: Clock): ClientParts {
     owners: missingPart("an owner of keys"),
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
+    spillCalls: new SpillCalls({ clock, spill, forwarder, memory }),
     statePrefixes: null,
     topics: missingPart("a topic"),
     processReporter: { report: async () => ({}) },

@@ -34,6 +34,8 @@ const READING: ReadonlySet<Method> = new Set([
   "watchMembers",
   "spillRead",
   "spillStats",
+  "spillFind",
+  "spillFetch",
   "batchReads",
   "lookUpSharder",
 ]);

@@ -5,6 +5,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { SpillWriteRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { spillWrite } from "../../../src/http/api/spill.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
+import type { SpillStore } from "../../../src/api/spill.ts";
 import { stoppedReason } from "../../../src/http/connect/handlers.ts";
 import type { Spill } from "../../../src/spill/spill.ts";
 import { failureOf } from "../../kit/wait.ts";
@@ -24,8 +25,8 @@ afterEach(() => spill.stop());
 /** Calls SpillWrite with a stream of these requests. */
 function write(requests: Iterable<Request> | AsyncIterable<Request>) {
   const node = {
-    spill: (name, limits) => spill.store(name, limits),
-    findSpill: (name) => spill.find(name),
+    spill: (name, limits): SpillStore => spill.store(name, limits),
+    findSpill: (name): SpillStore => spill.find(name),
   } as HedgerowNode;
   const messages = (async function* () {
     for await (const request of requests) yield create(SpillWriteRequestSchema, request);

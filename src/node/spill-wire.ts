@@ -1,0 +1,92 @@
+import { create } from "@bufbuild/protobuf";
+import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
+import type { SpillLimits, SpillStore, TierStats } from "../api/spill.ts";
+import { HedgerowError } from "../errors.ts";
+import {
+  type SpillLimits as WireLimits,
+  type SpillStatus,
+  SpillStatusSchema,
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { isExpiry, MAX_EXPIRY_MS, MIN_EXPIRY_MS, otherLimit } from "../spill/limits.ts";
+
+// The limits and the status of a spill store, in the terms of the client API.
+
+/** The spill stores of a node. */
+interface Stores<Store> {
+  /** Creates the store if it does not exist. */
+  store(name: string, limits: SpillLimits): Store;
+  /** Throws `not_found`. */
+  find(name: string): Store;
+}
+
+/** Returns the store of this name, and whether it was created. */
+export function openSpill<Store extends SpillStore>(
+  stores: Stores<Store>,
+  name: string,
+  limits: SpillLimits,
+): { readonly store: Store; readonly created: boolean } {
+  try {
+    const store = stores.find(name);
+    checkSame(store, limits);
+    return { store, created: false };
+  } catch (error) {
+    if (!HedgerowError.is(error, "not_found")) throw error;
+    return { store: stores.store(name, limits), created: true };
+  }
+}
+
+/** Throws `other_limit` with this API's field names if the store has other limits. */
+function checkSame(store: SpillStore, given: SpillLimits): void {
+  const { limits } = store.stats();
+  const other = otherLimit(limits, given);
+  if (other === null) return;
+  const [field, ...values] =
+    other === "expiryMs"
+      ? ["limits.expiry", `${limits.expiryMs / 1e3}s`, `${(given.expiryMs ?? 0) / 1e3}s`]
+      : [`limits.${other}`, limits[other], given[other]];
+  const message = `spill store ${store.name} exists with ${field} ${values.join(", not ")}: SpillClose it first, or omit ${field}`;
+  throw new HedgerowError("other_limit", message);
+}
+
+export function limitsFromWire(limits: WireLimits | undefined): SpillLimits {
+  const { memoryBytes, diskBytes, expiry } = limits ?? {};
+  if (expiry !== undefined && !isExpiry(durationMs(expiry))) {
+    const message = `limits.expiry ${durationMs(expiry) / 1e3}s: give whole milliseconds, ${MIN_EXPIRY_MS / 1e3}s to ${MAX_EXPIRY_MS / 1e3}s`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+  return {
+    ...(memoryBytes !== undefined && { memoryBytes: Number(memoryBytes) }),
+    ...(diskBytes !== undefined && { diskBytes: Number(diskBytes) }),
+    ...(expiry !== undefined && { expiryMs: durationMs(expiry) }),
+  };
+}
+
+export function statusToWire(store: SpillStore): SpillStatus {
+  const { records, bytes, tiers, limits, references, lost, outOfReach, memoryUsed, diskUsed } =
+    store.stats();
+  return create(SpillStatusSchema, {
+    name: store.name,
+    handle: store.handle,
+    maxRecordBytes: store.maxRecordBytes,
+    memoryUsed: BigInt(memoryUsed),
+    diskUsed: BigInt(diskUsed),
+    limits: {
+      memoryBytes: BigInt(limits.memoryBytes),
+      diskBytes: BigInt(limits.diskBytes),
+      expiry: durationFromMs(limits.expiryMs),
+    },
+    references,
+    lost: BigInt(lost),
+    outOfReach: BigInt(outOfReach),
+    records: BigInt(records),
+    bytes: BigInt(bytes),
+    localMemory: tierToWire(tiers.localMemory),
+    localDisk: tierToWire(tiers.localDisk),
+    remoteMemory: tierToWire(tiers.remoteMemory),
+    remoteDisk: tierToWire(tiers.remoteDisk),
+  });
+}
+
+function tierToWire({ records, bytes, segments }: TierStats) {
+  return { records: BigInt(records), bytes: BigInt(bytes), segments };
+}

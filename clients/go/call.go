@@ -34,6 +34,11 @@ type policy struct {
 	wait time.Duration
 	// Deadline of a call with several requests, if its context has none. Zero: the client's timeout from now.
 	deadline time.Time
+	// For a call of a stream or a spill store: replaces the client's timeout, and also applies before a later deadline of the
+	// context, which limits all calls together.
+	timeout time.Duration
+	// Time for which the node may hold an attempt that is retried like any other. A shorter silence is no fault.
+	longPoll time.Duration
 }
 
 // call makes a unary call at the current node, and repeats it at the next ones as far as the policy allows.
@@ -58,8 +63,8 @@ func callEndpoints[Response any](
 	ctx, stop := untilStopped(ctx, c.closed)
 	defer stop()
 	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline {
-		deadline = cmp.Or(p.deadline, time.Now().Add(c.timeout))
+	if !hasDeadline || (p.timeout > 0 && time.Until(deadline) > p.timeout) {
+		deadline = cmp.Or(p.deadline, time.Now().Add(cmp.Or(p.timeout, c.timeout)))
 	}
 	if p.limit != nil {
 		if err := p.limit.enter(ctx, p.what, deadline); err != nil {

@@ -1,7 +1,7 @@
-// Package hedgerow is the client of a Hedgerow cluster: values, watches, fenced locks, semaphores, schedules, messages
-// and topics. It repeats failed calls where that is safe, and moves to the next node when one fails.
+// Package hedgerow is the client of a Hedgerow cluster: values, watches, fenced locks, semaphores, schedules, messages,
+// streams, topics and spill stores. It repeats failed calls where that is safe, and moves to the next node when one fails.
 //
-// [Connect] returns a client. [Attach] returns one that can also lead, own keys and handle messages.
+// [Connect] returns a client. [Attach] returns one that can also lead, own keys, and handle messages and streams.
 package hedgerow
 
 import (
@@ -75,6 +75,8 @@ type Client struct {
 	ephemeral ephemeralLock
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
+	// The set of each open *SpillWriter.
+	spillWriters sync.Map
 
 	// Writes that wait for a leader must not delay reads, which need none.
 	readCalls, writeCalls callLimit
@@ -91,7 +93,7 @@ type Client struct {
 	// Guards unread, and all feeds with their items.
 	feedMu sync.Mutex
 	unread unreadResponses
-	// The goroutines of the feeds and the publisher.
+	// The goroutines of the feeds and the publisher, and those that close spill writers.
 	background gate
 
 	// closing ends when Close starts, and ends tasks and schedules. jobsEnded ends the other waits and work, since a job
@@ -154,9 +156,11 @@ func (config Config) check() error {
 	return checkToken(config.Token)
 }
 
-// Close ends the client's waits, tasks, schedules, watches and subscriptions, and releases its locks, permits and ephemeral
-// keys. Work under a lock or permit has 5 seconds to return, or its claim is left to expire: call Close from such work
-// only with `go`. Before that, a job has its [Grace] and 5 seconds, and may use locks. Later calls fail with [ErrStopped].
+// Close ends the client's waits, tasks, schedules, streams, watches and subscriptions, and releases its locks, permits and
+// ephemeral keys. Open spill writers have 2 seconds to flush.
+//
+// Work under a lock or permit has 5 seconds to return, or its claim is left to expire: call Close from such work only
+// with `go`. Before that, a job has its [Grace] and 5 seconds, and may use locks. Later calls fail with [ErrStopped].
 //
 // An [AttachedNode] first gives its running handlers half a second. Then it gives up its leadership and keys, and waits
 // up to 5 seconds for its handlers and tasks.
@@ -172,6 +176,7 @@ func (c *Client) Close() error {
 		c.endClaims()
 		<-c.waits.close()
 		c.endWork()
+		c.closeSpillWriters()
 		c.releaseClaims()
 		c.calls.closeWithin(closeDrainTimeout)
 		c.finishClose()

@@ -45,6 +45,10 @@ const (
 	ErrInternal        Code = "internal"
 	ErrWrongNode       Code = "wrong_node"
 	ErrNotEnoughNodes  Code = "not_enough_nodes"
+	ErrOtherLimit      Code = "other_limit"
+	ErrNoSpace         Code = "no_space"
+	ErrDataLost        Code = "data_lost"
+	ErrOutOfReach      Code = "out_of_reach"
 
 	// The wait of one request has ended. Callers see ErrTimeout instead.
 	errNotAcquired Code = "not_acquired"
@@ -64,6 +68,8 @@ type Error struct {
 	RetryDelay time.Duration
 	// For ErrRejected: the code and text that the handler has given to [Reject].
 	Rejection Rejection
+	// For ErrDataLost and ErrOutOfReach: the affected records of the spill store.
+	Lost RecordRange
 
 	cause error
 	// For ErrConflict: a condition failed. Otherwise the write's id exists already.
@@ -151,6 +157,7 @@ func nodeError(message string, detail *pb.ErrorDetail) *Error {
 		Current:    detail.GetCurrent(),
 		RetryDelay: time.Duration(detail.RetryDelayMs) * time.Millisecond,
 		Rejection:  Rejection{Code: detail.Rejection.GetCode(), Text: detail.Rejection.GetText()},
+		Lost:       RecordRange{From: int64(detail.Lost.GetFrom()), To: int64(detail.Lost.GetTo())},
 		hasCurrent: detail.Current != nil,
 	}
 }

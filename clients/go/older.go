@@ -4,6 +4,7 @@ package hedgerow
 
 import (
 	"cmp"
+	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -50,6 +51,30 @@ func olderTopicsError(message string, code Code) *Error {
 		return nil
 	}
 	return newError(ErrNotSupported, nil, "the node is of an older release, which has no topics: update the nodes")
+}
+
+// callSince070 is like call, for the methods of spill handles and streams. It names the release that an older node lacks.
+func callSince070[Request, Response any](
+	ctx context.Context, c *Client, p policy,
+	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, error) {
+	response, err := call(ctx, c, p, method, request)
+	if err != nil && isUnknownMethod(asError(err)) {
+		err = newError(ErrNotSupported, nil, "%s: the node is of an older release: update the nodes to 0.7.0 or later", p.what)
+	}
+	return response, err
+}
+
+// isUnknownMethod knows the codes of all releases, as olderTopicsError does.
+func isUnknownMethod(failure *Error) bool {
+	switch text := failure.Message; failure.Code {
+	case ErrNotSupported, ErrNotFound:
+		return strings.HasPrefix(text, "nothing is served at ") || strings.Contains(text, "does not know this call")
+	case ErrForbidden:
+		const find, fetch = pb.HedgerowServiceSpillFindProcedure, pb.HedgerowServiceSpillFetchProcedure
+		return strings.HasPrefix(text, find+" ") || strings.HasPrefix(text, fetch+" ")
+	}
+	return false
 }
 
 // checkContinuesPages fails if an older node has ignored the token of a history's page, and returned all versions.

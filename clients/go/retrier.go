@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -50,16 +51,18 @@ func (r *retrier) attemptTime() time.Duration {
 	if r.attempt == 0 && r.policy.firstAttemptTime > 0 {
 		remaining = min(remaining, r.policy.firstAttemptTime)
 	}
-	return min(remaining, max(r.client.timeout, r.policy.wait+minAttemptTime))
+	return min(remaining, max(r.timeout(), r.policy.wait+minAttemptTime))
 }
+
+func (r *retrier) timeout() time.Duration { return cmp.Or(r.policy.timeout, r.client.timeout) }
 
 // shareOf returns the part of the remaining time after which a node counts as silent.
 func (r *retrier) shareOf(remaining time.Duration) time.Duration {
-	share := min(remaining, r.client.timeout) / 2
+	share := min(remaining, r.timeout()) / 2
 	if writesKeys := r.policy.writes && r.policy.limit != nil; writesKeys {
 		share = min(share, maxWriteAttemptTime)
 	}
-	return min(remaining, max(share, r.policy.wait+minAttemptTime))
+	return min(remaining, max(share, r.policy.wait+r.policy.longPoll+minAttemptTime))
 }
 
 // hedgeDelay returns the time until the next hedge of an attempt, and whether it gets one.
@@ -118,12 +121,16 @@ func (r *retrier) finalError(ctx context.Context) *Error {
 // interruptedError is the error of a call whose context has ended.
 func (r *retrier) interruptedError(ctx context.Context) *Error {
 	mayHaveEffect := r.last != nil && (r.policy.writes || r.policy.atMostOnce)
-	if cause := context.Cause(ctx); mayHaveEffect && errors.Is(cause, ErrClaimLost) {
-		// The loss is not wrapped, since its code implies that the call had no effect.
-		const fix = "check whether the call took effect"
-		return newError(ErrOutcomeUnknown, ctx.Err(), "%s: interrupted (%s): %s", r.policy.what, asError(cause).Message, fix)
+	if mayHaveEffect && errors.Is(context.Cause(ctx), ErrClaimLost) {
+		return interruptedByLossError(ctx, r.policy.what)
 	}
 	return contextError(ctx, r.policy.what, r.last)
+}
+
+// interruptedByLossError does not wrap the loss of the context's claim, whose code implies that the call had no effect.
+func interruptedByLossError(ctx context.Context, what string) *Error {
+	const fix = "check whether the call took effect"
+	return newError(ErrOutcomeUnknown, ctx.Err(), "%s: interrupted (%s): %s", what, asError(context.Cause(ctx)).Message, fix)
 }
 
 // retryDelay is the time before the next attempt. The first round over the nodes has no back-off.

@@ -1,0 +1,160 @@
+package hedgerow
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+const (
+	spillHandlePrefix = "hedgerow-spill:"
+	// Minimum timeout of a call that appends or fetches records. A node waits 10 seconds for a silent host.
+	spillTransferTimeout = 30 * time.Second
+	// Maximum time without a call of an open writer or a running iteration. It is a third of the default expiry.
+	maxSpillKeepAlive = 10 * time.Second
+)
+
+// SpillOption sets a limit of a spill store. Without it an existing store keeps its limit, and a new one gets the node's.
+type SpillOption func(*pb.SpillLimits) error
+
+// MemoryBytes limits the memory that the store uses on each node.
+func MemoryBytes(limit int64) SpillOption {
+	return func(l *pb.SpillLimits) (err error) { l.MemoryBytes, err = byteLimit("MemoryBytes", limit); return err }
+}
+
+// DiskBytes limits the disk space that the store uses on each node.
+func DiskBytes(limit int64) SpillOption {
+	return func(l *pb.SpillLimits) (err error) { l.DiskBytes, err = byteLimit("DiskBytes", limit); return err }
+}
+
+// Expiry is the time after its last use at which the store is deleted: 100 milliseconds to one day. Default: 30 seconds.
+func Expiry(expiry time.Duration) SpillOption {
+	return func(l *pb.SpillLimits) error { l.Expiry = durationpb.New(expiry); return nil }
+}
+
+func byteLimit(option string, limit int64) (*uint64, error) {
+	if limit < 0 {
+		return nil, usageError("%s is %d: give 0 or more", option, limit)
+	}
+	bytes := uint64(limit)
+	return &bytes, nil
+}
+
+// SpillStore is scratch space: records in the memory and on the disks of the cluster, in the order of their appends. It is
+// safe for concurrent use.
+//
+// The store lives at the node that has created it, and ends with that node. It also ends at [SpillStore.Close], and after
+// its [Expiry] without an open writer, a running iteration or another call. Its methods then fail with [ErrNotFound].
+type SpillStore struct {
+	client         *Client
+	name, handle   string
+	maxRecordBytes int
+	// Time without a call after which a writer or an iteration makes one.
+	keepAlive time.Duration
+	writers   sync.Map // the set of each open *SpillWriter
+	isClosed  atomic.Bool
+}
+
+// Spill opens the spill store of this name at the node that the client calls, and creates it if it does not exist. Behind a
+// load balancer another call may reach another node: to share a store, pass its [SpillStore.Handle] to [Client.FindSpill].
+//
+// It fails with [ErrOtherLimit] if the store exists with other limits, and with [ErrNotSupported] before release 0.7.0.
+func (c *Client) Spill(ctx context.Context, name string, options ...SpillOption) (*SpillStore, error) {
+	if strings.HasPrefix(name, spillHandlePrefix) {
+		return nil, usageError("Spill: the name is the handle of a store: pass it to FindSpill")
+	}
+	request := &pb.SpillOpenRequest{Name: name, Limits: &pb.SpillLimits{}}
+	for _, option := range options {
+		if err := option(request.Limits); err != nil {
+			return nil, err
+		}
+	}
+	response, err := callSince070(ctx, c, policy{what: "Spill"}, api.SpillOpen, request)
+	if err != nil {
+		return nil, err
+	}
+	return newSpillStore(c, response.Store), nil
+}
+
+// FindSpill returns an existing spill store, or fails with [ErrNotFound]. A [SpillStore.Handle] works at any node, and a
+// name only at the node that has created the store.
+func (c *Client) FindSpill(ctx context.Context, nameOrHandle string) (*SpillStore, error) {
+	response, err := callSince070(ctx, c, policy{what: "FindSpill"}, api.SpillFind, &pb.SpillFindRequest{Store: nameOrHandle})
+	if err != nil {
+		return nil, err
+	}
+	return newSpillStore(c, response.Store), nil
+}
+
+func newSpillStore(c *Client, status *pb.SpillStatus) *SpillStore {
+	s := &SpillStore{
+		client: c, name: status.GetName(), handle: status.GetHandle(),
+		maxRecordBytes: int(status.GetMaxRecordBytes()), keepAlive: maxSpillKeepAlive,
+	}
+	if expiry := status.GetLimits().GetExpiry().AsDuration(); expiry > 0 {
+		s.keepAlive = min(expiry/3, maxSpillKeepAlive)
+	}
+	return s
+}
+
+// Name returns the name that [Client.Spill] was given.
+func (s *SpillStore) Name() string { return s.name }
+
+// Handle returns an opaque text that names this store at any node, and no later store of the same name.
+func (s *SpillStore) Handle() string { return s.handle }
+
+// MaxRecordBytes returns the maximum size of a record: 4 KiB to 8 MiB, depending on the store's limits.
+func (s *SpillStore) MaxRecordBytes() int { return s.maxRecordBytes }
+
+// Stats returns the store's size, tiers, losses and limits. It first flushes the open writers of this SpillStore.
+func (s *SpillStore) Stats(ctx context.Context) (SpillStats, error) {
+	if err := s.prepareRead(ctx); err != nil {
+		return SpillStats{}, err
+	}
+	response, err := s.find(ctx)
+	return spillStatsOf(response.GetStore()), err
+}
+
+// Close deletes the store with all its records, for all its users, and drops the records that its writers have not sent.
+// It is idempotent. To leave the store to other processes, close only your writers.
+func (s *SpillStore) Close() error {
+	s.isClosed.Store(true)
+	for writer := range s.writers.Range {
+		writer.(*SpillWriter).discard()
+	}
+	_, err := callSince070(context.Background(), s.client, policy{what: "Close"}, api.SpillFree, &pb.SpillFreeRequest{Handle: s.handle})
+	return err
+}
+
+func (s *SpillStore) find(ctx context.Context) (*pb.SpillFindResponse, error) {
+	return callSince070(ctx, s.client, policy{what: "Stats"}, api.SpillFind, &pb.SpillFindRequest{Store: s.handle})
+}
+
+// prepareRead flushes the open writers, so a read misses no record that was appended before it.
+func (s *SpillStore) prepareRead(ctx context.Context) error {
+	for each := range s.writers.Range {
+		writer := each.(*SpillWriter)
+		if err := writer.flush(ctx); err != nil && !s.isClosed.Load() {
+			return err
+		}
+	}
+	if s.isClosed.Load() {
+		return s.closedError()
+	}
+	return nil
+}
+
+// transferPolicy is that of a call that appends or fetches records.
+func (s *SpillStore) transferPolicy(what string) policy {
+	return policy{what: what, timeout: max(s.client.timeout, spillTransferTimeout)}
+}
+
+func (s *SpillStore) closedError() *Error {
+	return newError(ErrNotFound, nil, "spill store %q is closed: open a new one with Spill", s.name)
+}

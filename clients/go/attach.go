@@ -52,19 +52,28 @@ type AttachConfig struct {
 	// stored state and an alarm. [Attach] fails with [ErrInvalidArgument] for a state's type that JSON cannot store, with
 	// [ErrNotFound] if the cluster lacks a prefix, and with [ErrNotSupported] at a node before release 0.6.0.
 	KeyStates KeyStates
-	// Makes a panic in OnSend, OnBroadcast or OnKey fail only its message, with [ErrHandlerFailed], and logs the stack. By
+	// Makes a panic in the handler of a message or a stream fail only that, with [ErrHandlerFailed], and logs the stack. By
 	// default such a panic ends the process, since the handler may have left its memory half changed.
 	RecoverHandlers bool
 	// Serves the methods of these actors. The rules of KeyStates apply, and no two prefixes of both fields may overlap.
 	Actors Actors
+	// Handles the streams of [Client.StreamToLeader] while this process leads. Calls run concurrently. With a handler of
+	// streams, [Attach] fails with [ErrNotSupported] at a node before release 0.7.0.
+	OnStream StreamHandler
+	// Handles the streams of [Client.StreamBroadcast]. Calls run concurrently.
+	OnStreamBroadcast StreamHandler
+}
+
+func (config *AttachConfig) hasLeaderHandler() bool {
+	return config.OnSend != nil || config.OnStream != nil
 }
 
 // AttachedNode is a client whose process leads, owns keys and handles messages in the place of one node. It outlasts
 // any outage, and attaches again after the node's restart. It is safe for concurrent use.
 //
 // Of the processes that are attached to one node, one can lead and one can own keys. The others stand by. A process is
-// a candidate for the leadership while it has OnSend or a [AttachedNode.WhileLeader] task. It is one for keys while it
-// has Actors, KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
+// a candidate for the leadership while it has OnSend, OnStream or a [AttachedNode.WhileLeader] task. It is one for keys
+// while it has Actors, KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
 //
 // A panic in a task, or in the step of a [KeyState], is a failure, and is logged with its stack. A panic in an observer
 // ends the process, and so does one in a handler without [AttachConfig.RecoverHandlers].
@@ -164,7 +173,7 @@ func newAttachedNode(client *Client, config AttachConfig, states stateHandlers) 
 	n.outages.logger = client.logger
 	n.leads.unsupportedError, n.owns.unsupportedError = leadingError, owningError
 	n.leads.taskFailures, n.owns.taskFailures = &client.taskFailures.leader, &client.taskFailures.owner
-	if config.OnSend != nil {
+	if config.hasLeaderHandler() {
 		n.assume(&n.leads)
 	}
 	if config.OnKey != nil || len(states) > 0 {
@@ -215,12 +224,20 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 		}
 		return nil, failure
 	}
-	if problem := n.states.ignoredBy(settings); problem != "" {
+	if problem := n.ignoredBy(settings); problem != "" {
 		// After a failed Detach the attachment, which has no role yet, expires.
 		_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
 		return nil, newError(ErrNotSupported, nil, "%s %s", n.endpoints[0].url, problem)
 	}
 	return settings, nil
+}
+
+// ignoredBy returns the problem and its fix if an older node would ignore a part of the configuration, and otherwise "".
+func (n *AttachedNode) ignoredBy(settings *pb.AttachResponse) string {
+	if handlesStreams := n.config.OnStream != nil || n.config.OnStreamBroadcast != nil; handlesStreams && !settings.GetRelaysStreams() {
+		return "cannot pass streams to a process: update the node to release 0.7.0 or later"
+	}
+	return n.states.ignoredBy(settings)
 }
 
 // report handles a failed request of the attachment. A refusal fails Attach, and later it is only logged.

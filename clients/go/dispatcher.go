@@ -81,11 +81,10 @@ func (d *dispatcher) start(delivery *pb.Delivery) bool {
 // hold the grant with the delivery's token. It runs on the stream's reader, so a key's turns have the stream's order.
 func (d *dispatcher) admit(delivery *pb.Delivery) (handling, bool) {
 	n := d.process
-	handler, subject := n.config.handlerFor(delivery)
-	if (handler == nil && !isStep(delivery)) || !n.enterHandler() {
+	h, subject := n.config.handlingOf(delivery)
+	if (h.handler == nil && h.streamHandler == nil && !isStep(delivery)) || !n.enterHandler() {
 		return handling{}, false
 	}
-	h := handling{delivery: delivery, handler: handler}
 	if subject != nil {
 		if h.grant = n.grants.useToken(subject, delivery.Token); h.grant == nil {
 			n.leaveHandler()
@@ -117,8 +116,11 @@ func (n *AttachedNode) leaveHandler() {
 
 // run gives an admitted delivery its result, also if the handler ends the goroutine. cancel belongs to ctx.
 func (d *dispatcher) run(ctx context.Context, cancel context.CancelCauseFunc, deadline time.Time, h handling) {
-	ctx, stop := context.WithDeadline(ctx, deadline)
-	defer stop()
+	if !isStream(h.delivery) {
+		var stop context.CancelFunc
+		ctx, stop = context.WithDeadline(ctx, deadline)
+		defer stop()
+	}
 	if h.grant != nil {
 		ctx = claimContext{ctx, cancel, h.grant}
 	}
@@ -130,8 +132,9 @@ func (d *dispatcher) run(ctx context.Context, cancel context.CancelCauseFunc, de
 // handling is an accepted delivery, with all that it holds until its result.
 type handling struct {
 	delivery *pb.Delivery
-	// A step does not use it.
-	handler Handler
+	// A stream has only the second, and a step uses neither.
+	handler       Handler
+	streamHandler StreamHandler
 	// nil for a broadcast.
 	grant *attachedGrant
 	// Closes when the key's previous handlers have ended. nil without a key.
@@ -165,13 +168,16 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	if delivery.Callers != "" {
 		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
 	}
+	if isStream(delivery) {
+		return d.handleStream(ctx, h, message)
+	}
 	var reply []byte
 	var change *pb.StepChange
 	var err error
 	if isStep(delivery) {
 		reply, change, err = d.process.states.run(ctx, delivery, d.process)
 	} else {
-		reply, err = d.callHandler(ctx, h, message)
+		err = d.callUserCode(delivery, func() (err error) { reply, err = h.handler(ctx, message); return err })
 	}
 	err = usableError(err)
 	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
@@ -184,15 +190,12 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	return result
 }
 
-func (d *dispatcher) callHandler(ctx context.Context, h handling, message Message) (reply []byte, err error) {
+// callUserCode calls a handler, and recovers its panic if the configuration says so.
+func (d *dispatcher) callUserCode(delivery *pb.Delivery, handler func() error) error {
 	if !d.process.config.RecoverHandlers {
-		return h.handler(ctx, message)
+		return handler()
 	}
-	err = callRecovering(d.process.logger, handlerName(h.delivery), func() error {
-		reply, err = h.handler(ctx, message)
-		return err
-	})
-	return reply, err
+	return callRecovering(d.process.logger, handlerName(delivery), handler)
 }
 
 func isStep(delivery *pb.Delivery) bool {
@@ -210,9 +213,11 @@ func handlerName(delivery *pb.Delivery) string {
 }
 
 var handlerNames = map[pb.DeliveryKind]string{
-	pb.DeliveryKind_DELIVERY_KIND_SEND:      "OnSend",
-	pb.DeliveryKind_DELIVERY_KIND_BROADCAST: "OnBroadcast",
-	pb.DeliveryKind_DELIVERY_KIND_KEY:       "OnKey",
+	pb.DeliveryKind_DELIVERY_KIND_SEND:             "OnSend",
+	pb.DeliveryKind_DELIVERY_KIND_BROADCAST:        "OnBroadcast",
+	pb.DeliveryKind_DELIVERY_KIND_KEY:              "OnKey",
+	pb.DeliveryKind_DELIVERY_KIND_STREAM:           "OnStream",
+	pb.DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST: "OnStreamBroadcast",
 }
 
 func (d *dispatcher) logFailure(delivery *pb.Delivery, err error) {
@@ -240,17 +245,22 @@ func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {
 	d.process.leaveHandler()
 }
 
-// handlerFor returns nil for an unknown kind. A broadcast has no subject.
-func (config *AttachConfig) handlerFor(delivery *pb.Delivery) (Handler, subjectFunc) {
+// handlingOf chooses a delivery's handler, and none for an unknown kind. A broadcast has no subject.
+func (config *AttachConfig) handlingOf(delivery *pb.Delivery) (h handling, subject subjectFunc) {
+	h.delivery = delivery
 	switch delivery.Kind {
 	case pb.DeliveryKind_DELIVERY_KIND_SEND:
-		return config.OnSend, theLeadership
+		h.handler, subject = config.OnSend, theLeadership
 	case pb.DeliveryKind_DELIVERY_KIND_BROADCAST:
-		return config.OnBroadcast, nil
+		h.handler = config.OnBroadcast
 	case pb.DeliveryKind_DELIVERY_KIND_KEY:
-		return config.OnKey, theShardOf(delivery.Key)
+		h.handler, subject = config.OnKey, theShardOf(delivery.Key)
+	case pb.DeliveryKind_DELIVERY_KIND_STREAM:
+		h.streamHandler, subject = config.OnStream, theLeadership
+	case pb.DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST:
+		h.streamHandler = config.OnStreamBroadcast
 	}
-	return nil, nil
+	return h, subject
 }
 
 // handlerResult returns the result of a handler that has run. change is nil unless the delivery is a step.

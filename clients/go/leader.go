@@ -15,7 +15,7 @@ type knownLeader struct {
 }
 
 // IsLeader reports whether this process leads now. It needs no I/O, and is correct right after a pause of the process.
-// A process leads only while it has OnSend or a [AttachedNode.WhileLeader] task.
+// A process leads only while it has OnSend, OnStream or a [AttachedNode.WhileLeader] task.
 func (n *AttachedNode) IsLeader() bool {
 	n.warnWithout(&n.leads, "IsLeader stays false, since this process is no candidate: give OnSend, or call WhileLeader")
 	return n.grants.find(theLeadership) != nil

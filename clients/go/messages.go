@@ -1,17 +1,20 @@
 package hedgerow
 
 import (
+	"cmp"
 	"context"
+	"iter"
 
 	pb "hedgerow/hedgerowv1"
 )
 
-// Reply is one member's response to a broadcast.
+// Reply is one member's response to a broadcast, or one of its replies in [Client.StreamBroadcast].
 type Reply struct {
 	// Address of the member.
 	Node string
 	Data []byte
-	// Not nil if the member has failed. It may have handled the message.
+	// Not nil if the member has failed, as with [ErrHandlerFailed] or [ErrNoHandler]. After [ErrOutcomeUnknown] it may have
+	// handled the message. A node before release 0.7.0 gives that code to every failure.
 	Err error
 }
 
@@ -44,37 +47,66 @@ func (c *Client) SendToOwner(ctx context.Context, key string, data []byte) ([]by
 
 // Broadcast sends a message to the handlers of all members, at most once, and returns one reply per member.
 // A member that stops before the message reaches it has no reply.
-func (c *Client) Broadcast(ctx context.Context, data []byte, options ...BroadcastOption) ([]Reply, error) {
+func (c *Client) Broadcast(ctx context.Context, data []byte, options ...BroadcastOption) (replies []Reply, err error) {
+	err = c.broadcast(ctx, "Broadcast", broadcastRequest(data, options), func(reply Reply) { replies = append(replies, reply) })
+	return replies, err
+}
+
+// BroadcastStream works like [Client.Broadcast], and yields each reply as it arrives. Each iteration sends the message, and
+// leaving the loop ends the call. A failure of the call is the last pair, and after a reply it is [ErrOutcomeUnknown].
+func (c *Client) BroadcastStream(ctx context.Context, data []byte, options ...BroadcastOption) iter.Seq2[Reply, error] {
+	return func(yield func(Reply, error) bool) {
+		// The call does not wait for the loop's body, which would use up its timeout.
+		var queue replyQueue
+		var calls gate
+		ctx, cancel := context.WithCancel(ctx)
+		defer func() { cancel(); <-calls.close() }()
+		calls.spawn(func() { queue.end(c.broadcast(ctx, "BroadcastStream", broadcastRequest(data, options), queue.add)) })
+		untilEOF(queue.take)(yield)
+	}
+}
+
+// broadcastRequest returns nil if the options choose no member. In a request an empty list would mean all members.
+func broadcastRequest(data []byte, options []BroadcastOption) *pb.BroadcastRequest {
 	request := &pb.BroadcastRequest{Data: data}
 	for _, option := range options {
 		option(request)
 	}
 	if request.OnlySendTo != nil && len(request.OnlySendTo) == 0 {
-		return nil, nil // in a request it would mean all members
+		return nil
 	}
-	return call(ctx, c, policy{what: "Broadcast", atMostOnce: true}, collectReplies, request)
+	return request
 }
 
-func collectReplies(node api, ctx context.Context, request *pb.BroadcastRequest) ([]Reply, error) {
-	stream, err := node.Broadcast(ctx, request)
-	if err != nil {
-		return nil, err
+// broadcast does nothing without a request.
+func (c *Client) broadcast(ctx context.Context, what string, request *pb.BroadcastRequest, onReply func(Reply)) error {
+	if request == nil {
+		return nil
 	}
-	defer stream.Close()
-	var replies []Reply
-	for stream.Receive() {
-		response := stream.Msg()
-		reply := Reply{Node: response.Node, Data: response.GetData()}
-		if failed, ok := response.Outcome.(*pb.BroadcastResponse_Error); ok {
-			reply.Err = newError(ErrOutcomeUnknown, nil, "%s", failed.Error)
+	_, err := callEndpoints(ctx, c, policy{what: what, atMostOnce: true}, func(ctx context.Context, e *endpoint) (replies int, err error) {
+		stream, err := e.api.Broadcast(ctx, request)
+		if err != nil {
+			return 0, err
 		}
-		replies = append(replies, reply)
+		defer stream.Close()
+		for ; stream.Receive(); replies++ {
+			onReply(broadcastReply(stream.Msg()))
+		}
+		if err := stream.Err(); err != nil && replies > 0 {
+			// Some members have the message, so the call must not be repeated after any error.
+			return replies, newError(ErrOutcomeUnknown, nil, "%s: interrupted after %d replies: %v", what, replies, err)
+		}
+		return replies, stream.Err()
+	})
+	return err
+}
+
+func broadcastReply(response *pb.BroadcastResponse) Reply {
+	reply := Reply{Node: response.Node, Data: response.GetData()}
+	if failed, ok := response.Outcome.(*pb.BroadcastResponse_Error); ok {
+		reply.Err = newError(cmp.Or(Code(response.GetErrorCode()), ErrOutcomeUnknown), nil, "%s", failed.Error)
 	}
-	if err := stream.Err(); err != nil && len(replies) > 0 {
-		// Some members have the message, so the call must not be repeated after any error.
-		return replies, newError(ErrOutcomeUnknown, nil, "Broadcast: interrupted after %d replies: %v", len(replies), err)
-	}
-	return replies, stream.Err()
+	return reply
 }
 
 // Members returns the members that the called node knows, sorted by address.

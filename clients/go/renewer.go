@@ -80,7 +80,7 @@ func (r *renewer) renew() {
 		r.awaited = r.sequence
 	}
 	a := r.attachment
-	r.checkRole(&a.process.leads, "OnSend or WhileLeader")
+	r.checkRole(&a.process.leads, "OnSend, OnStream or WhileLeader")
 	r.checkRole(&a.process.owns, "KeyStates, OnKey, WhileOwner or ObserveOwned")
 	request := r.newRequest()
 	a.process.blocks.watchFor(a.settings.Lease.AsDuration())

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "hedgerow/hedgerowv1"
 )
 
@@ -59,8 +61,14 @@ func (n *AttachedNode) roles(settings *pb.AttachResponse) *pb.ProcessRoles {
 		Leads: leads, Owns: owns, HandlesBroadcast: n.config.OnBroadcast != nil,
 		HandlesSend: leads && n.config.OnSend != nil, HandlesKey: owns && n.config.OnKey != nil,
 	}
-	// OnSend is one of the role's users, and each other user is a task.
-	if hasTask := leads && (n.config.OnSend == nil || n.leads.users.Load() > 1); hasTask {
+	if leads && n.config.OnStream != nil {
+		roles.HandlesStream = proto.Bool(true)
+	}
+	if n.config.OnStreamBroadcast != nil {
+		roles.HandlesStreamBroadcast = proto.Bool(true)
+	}
+	// The handlers together are one of the role's users, and each other user is a task.
+	if hasTask := leads && (!n.config.hasLeaderHandler() || n.leads.users.Load() > 1); hasTask {
 		roles.HasLeaderTask = &hasTask
 	}
 	return roles

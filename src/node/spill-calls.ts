@@ -12,7 +12,7 @@ import { type PeerHandler, type PeerRoute, serve, type ServedCall } from "../rpc
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { fetchRecords } from "../spill/handles/fetch-records.ts";
-import { isHandle, refuseHandle } from "../spill/handles/handle.ts";
+import { isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { LoadedSegments } from "../spill/handles/loaded-segments.ts";
 import type { LocalSpillStore } from "../spill/local-spill-store.ts";
 import type { Spill } from "../spill/spill.ts";

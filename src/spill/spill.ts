@@ -9,7 +9,7 @@ import type { SpillLimits, SpillStore } from "../api/spill.ts";
 import { Budget } from "./budget.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { endedStoreError, stoppedError } from "./errors.ts";
-import { HANDLE_PREFIX, isHandle, refuseHandle } from "./handles/handle.ts";
+import { HANDLE_PREFIX, isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { completeLimits, type Compression, otherLimit } from "./limits.ts";
 import { SegmentServer } from "./remote/segment-server.ts";
 import { RemoteLeases } from "./remote/remote-leases.ts";

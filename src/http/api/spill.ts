@@ -14,7 +14,7 @@ import type { HedgerowNode } from "../../api/node.ts";
 import type { SpillBatch, SpillLimits, SpillStore, SpillWriter } from "../../api/spill.ts";
 import { publicError } from "../../rpc/errors.ts";
 import { limitsFromWire, openSpill, statusToWire } from "../../node/spill-wire.ts";
-import { refuseHandle } from "../../spill/handles/handle.ts";
+import { refuseHandle } from "../../api/checks/spill-handle.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 
 /** Maximum bytes of the records in one message, except for a single record. */

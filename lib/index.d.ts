@@ -688,7 +688,7 @@ interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
  * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
  * this stream.
  */
-type StreamHandler = (messages: AsyncIterableIterator<Uint8Array>, context: StreamContext) => StreamInput | undefined | Promise<StreamInput | undefined>;
+type StreamHandler<Context = StreamContext> = (messages: AsyncIterableIterator<Uint8Array>, context: Context) => StreamInput | undefined | Promise<StreamInput | undefined>;
 interface StreamContext {
     /** The `id` of the metadata. */
     readonly id: string;

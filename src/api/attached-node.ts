@@ -3,15 +3,17 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import type { Actors } from "./actors.ts";
 import type { ClusterClient } from "./cluster.ts";
 import type { ClusterMember } from "./cluster-member.ts";
+import type { ConnectedClient } from "./connected-client.ts";
 import type { Handler, HandlerContext, KeyContext, SendContext } from "./handlers.ts";
 import type { KeyStates } from "./key-states.ts";
 import type { MemberInfo } from "./members.ts";
+import type { StreamContext, StreamHandler } from "./messages.ts";
 
 /**
  * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
- * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
- * `actors`, `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active
- * and the others stand by.
+ * attachment. The process can lead while it has `onSend`, `onStream` or a `whileLeader` task. It can own keys while it has
+ * `onKey`, `actors`, `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is
+ * active and the others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
@@ -27,6 +29,17 @@ export interface AttachedNode extends ClusterMember, ClusterClient {
   /** Maps keys to members, by the node's `--sharder`. Needs no store, and gives no lock. */
   readonly sharder: AttachedSharder;
 }
+
+/** The result of `attach`: an `AttachedNode` with the streams and spill stores of a `ConnectedClient`. */
+export interface AttachedClient extends AttachedNode, ConnectedClient {}
+
+/** The context of `onStreamBroadcast` in an attached process. */
+export interface AttachedStreamContext
+  extends StreamContext, Pick<HandlerContext<AttachedClient>, "node"> {}
+
+/** The context of `onStream` in an attached process. Pass it to `put` as `fence`: the put fails once another process leads. */
+export interface LeaderStreamContext
+  extends AttachedStreamContext, Pick<SendContext, "name" | "token"> {}
 
 /** Asks the node's sharder. Participants own keys; for the view `read`, terminating members do too. */
 export interface AttachedSharder {
@@ -55,16 +68,23 @@ export interface AttachedSharder {
 /** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`, or `rejected` after `Rejected`. */
 export interface AttachHandlers {
   /** Handles `send` while this process leads. Its context is the leader's fence. */
-  readonly onSend?: Handler<SendContext<AttachedNode>> | undefined;
+  readonly onSend?: Handler<SendContext<AttachedClient>> | undefined;
   /** Handles `broadcast`, in every process that has this handler. */
-  readonly onBroadcast?: Handler<HandlerContext<AttachedNode>> | undefined;
+  readonly onBroadcast?: Handler<HandlerContext<AttachedClient>> | undefined;
+  /** Handles `streamToLeader` while this process leads. Its context is the leader's fence. Needs a node of 0.7.0. */
+  readonly onStream?: StreamHandler<LeaderStreamContext> | undefined;
+  /**
+   * Handles `streamBroadcast`, in every process that has this handler. Of several at one node, the oldest one's replies
+   * count. Needs a node of 0.7.0.
+   */
+  readonly onStreamBroadcast?: StreamHandler<AttachedStreamContext> | undefined;
   /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
-  readonly onKey?: Handler<KeyContext<AttachedNode>> | undefined;
+  readonly onKey?: Handler<KeyContext<AttachedClient>> | undefined;
   /**
    * Handles `sendToOwner` and the alarms for the keys under these prefixes, in place of `onKey`. Each prefix must be a
    * state prefix of the cluster, as by a node's `--state-prefix`.
    */
-  readonly keyStates?: KeyStates<AttachedNode> | undefined;
+  readonly keyStates?: KeyStates<AttachedClient> | undefined;
   /** Serves the calls and alarms of these actors, as `keyStates` does for its prefixes. No two prefixes may overlap. */
   readonly actors?: Actors | undefined;
   /** Called when this process may have missed a broadcast. Drop your caches here. */

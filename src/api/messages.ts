@@ -58,9 +58,9 @@ export interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions 
  * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
  * this stream.
  */
-export type StreamHandler = (
+export type StreamHandler<Context = StreamContext> = (
   messages: AsyncIterableIterator<Uint8Array>,
-  context: StreamContext,
+  context: Context,
 ) => StreamInput | undefined | Promise<StreamInput | undefined>;
 
 export interface StreamContext {

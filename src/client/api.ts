@@ -94,6 +94,31 @@ type MethodExamples = {
   streamBroadcast: Methods["streamBroadcast"];
   /**
    * @example
+   * const { stream, maxMessageBytes } = await client.openStream({}); // `connect` does all this for you
+   */
+  openStream: Methods["openStream"];
+  /**
+   * @example
+   * const { stream } = await client.openStream({});
+   * const messages = { values: new TextEncoder().encode("hello"), offsets: new Uint8Array(Int32Array.of(0, 5).buffer) };
+   * const { accepted, closed } = await client.writeStream({ stream, sequence: 1n, messages, end: true });
+   */
+  writeStream: Methods["writeStream"];
+  /**
+   * @example
+   * const { stream } = await client.openStream({});
+   * await client.writeStream({ stream, sequence: 1n, end: true });
+   * const { parts, end, failure } = await client.readStream({ stream, sequence: 1n });
+   */
+  readStream: Methods["readStream"];
+  /**
+   * @example
+   * const { stream } = await client.openStream({});
+   * await client.closeStream({ stream });
+   */
+  closeStream: Methods["closeStream"];
+  /**
+   * @example
    * for await (const { members } of client.watchMembers({})) console.log(members.length);
    */
   watchMembers: Methods["watchMembers"];
@@ -338,6 +363,37 @@ type MethodExamples = {
    * const { stores } = await client.spillStats({ name: "orders" });
    */
   spillStats: Methods["spillStats"];
+  /**
+   * @example
+   * const { store } = await client.spillOpen({ name: "orders" }); // `connect` does all this for you
+   */
+  spillOpen: Methods["spillOpen"];
+  /**
+   * @example
+   * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+   * const { store } = await client.spillFind({ store: handle });
+   */
+  spillFind: Methods["spillFind"];
+  /**
+   * @example
+   * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+   * const { writer } = await client.spillAppend({ handle });
+   * const records = { values: new TextEncoder().encode("order 1"), offsets: new Uint8Array(Int32Array.of(0, 7).buffer) };
+   * await client.spillAppend({ handle, writer, first: 0n, records });
+   */
+  spillAppend: Methods["spillAppend"];
+  /**
+   * @example
+   * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+   * const { records, to } = await client.spillFetch({ handle, from: 0n });
+   */
+  spillFetch: Methods["spillFetch"];
+  /**
+   * @example
+   * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+   * await client.spillFree({ handle });
+   */
+  spillFree: Methods["spillFree"];
   /**
    * @example
    * const { attachment, shards } = await client.attach({ process: "orders/1" }); // `attach` does all this for you

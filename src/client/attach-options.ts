@@ -27,6 +27,8 @@ export interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "add
 const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions>, OptionRule>> = {
   onSend: CALLBACK_RULE,
   onBroadcast: CALLBACK_RULE,
+  onStream: CALLBACK_RULE,
+  onStreamBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
   keyStates: ['an object such as { "games/": keyState(…) }', isObject],
   actors: ["an array such as [Auction]", Array.isArray],
@@ -51,6 +53,8 @@ export function attachOptionsOf(
   const {
     onSend,
     onBroadcast,
+    onStream,
+    onStreamBroadcast,
     onKey,
     keyStates,
     actors,
@@ -64,7 +68,7 @@ export function attachOptionsOf(
   if (background) refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
-    handlers: { onSend, onBroadcast, onKey, keyStates, actors, onGap },
+    handlers: { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal },
   };
 }

@@ -1,4 +1,4 @@
-import type { AttachedNode } from "../api/attached-node.ts";
+import type { AttachedClient } from "../api/attached-node.ts";
 import { AttachedCluster } from "./attach/attached-cluster.ts";
 import type { AttachOptions } from "./attach-options.ts";
 import { WEB_PLATFORM } from "./connect.ts";
@@ -11,7 +11,7 @@ import { WEB_PLATFORM } from "./connect.ts";
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
  * With `actors` or `keyStates` it throws `not_found` if the cluster lacks a prefix, and `not_supported` at a node before
- * 0.6.0, or before 0.7.0 for a `version`.
+ * 0.6.0, or before 0.7.0 for a `version`. A handler of streams also needs 0.7.0.
  * With `background` it returns at once, and throws only `invalid_argument`.
  *
  * @example
@@ -23,6 +23,6 @@ import { WEB_PLATFORM } from "./connect.ts";
  *   },
  * });
  */
-export function attach(address: string, options?: AttachOptions): Promise<AttachedNode> {
+export function attach(address: string, options?: AttachOptions): Promise<AttachedClient> {
   return AttachedCluster.open(address, options, WEB_PLATFORM);
 }

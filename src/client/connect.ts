@@ -1,4 +1,4 @@
-import type { ClusterClient } from "../api/cluster.ts";
+import type { ConnectedClient } from "../api/connected-client.ts";
 import { usageError } from "../errors.ts";
 import { RemoteCluster } from "./cluster/remote-cluster.ts";
 import { type ConnectOptions, connectOptionsOf, type Platform } from "./connect-options.ts";
@@ -23,6 +23,6 @@ export const WEB_PLATFORM: Platform = {
 export function connect(
   addresses: ConnectOptions | ConnectOptions["addresses"],
   options?: Omit<ConnectOptions, "addresses">,
-): ClusterClient {
+): ConnectedClient {
   return new RemoteCluster(connectOptionsOf(addresses, options), WEB_PLATFORM);
 }

@@ -23,7 +23,26 @@ export type {
   ValueChange,
   VersionPage,
 } from "../api/keys.ts";
-export type { AttachedNode, AttachedSharder, AttachHandlers } from "../api/attached-node.ts";
+export type {
+  AttachedClient,
+  AttachedNode,
+  AttachedSharder,
+  AttachedStreamContext,
+  AttachHandlers,
+  LeaderStreamContext,
+} from "../api/attached-node.ts";
+export type { ClientSpillStore, ClientSpillWriter } from "../api/client-spill.ts";
+export type { ConnectedClient } from "../api/connected-client.ts";
+export type {
+  SpillBatch,
+  SpillLimits,
+  SpillReader,
+  SpillReadOptions,
+  SpillStats,
+  SpillWriter,
+  Tier,
+  TierStats,
+} from "../api/spill.ts";
 export type { ClusterMember } from "../api/cluster-member.ts";
 export type {
   Handler,
@@ -57,6 +76,11 @@ export type {
   Bytes,
   MessageContext,
   MessageHandler,
+  StreamBroadcastOptions,
+  StreamContext,
+  StreamHandler,
+  StreamInput,
+  StreamOptions,
 } from "../api/messages.ts";
 export {
   type ErrorCode,

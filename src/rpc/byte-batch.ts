@@ -95,7 +95,13 @@ export class BatchBuilder {
     this.#offsets[++this.#length] = end;
   }
 
-  /** The items that were added. Later items do not change the result. */
+  /** Removes all items, and keeps the buffers. The next items overwrite the results of `toWire`. */
+  clear(): void {
+    this.#length = 0;
+    this.#valueBytes = 0;
+  }
+
+  /** The items that were added. Until `clear`, later items do not change the result. */
   toWire(): WireBatch {
     const offsetBytes = this.#length === 0 ? 0 : OFFSET_BYTES * (this.#length + 1);
     return {

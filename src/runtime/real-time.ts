@@ -100,11 +100,12 @@ export const realTime = {
   /** Milliseconds since the epoch. */
   wallMs,
 
-  /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
-  after(ms: number, run: () => void): () => void {
+  /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. `kind`: see `Clock.schedule`. */
+  after(ms: number, run: () => void, kind?: "background"): () => void {
     const { setTimeout, clearTimeout } = timers();
     if (IS_BUN && "clock" in setTimeout) return afterAtomicWait(ms, run);
     const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    if (kind === "background") timer.unref?.(); // a browser's timer is a number
     return () => clearTimeout(timer);
   },
 

@@ -13,8 +13,11 @@ export interface Clock {
   now(): number;
   /** Microseconds since the epoch by the wall clock, which may jump. For display, ids and tokens. */
   wallMicros(): number;
-  /** Calls `run` once after at least `ms` milliseconds; 0: after the work that the event loop has ready. */
-  schedule(ms: number, run: () => void): Timer;
+  /**
+   * Calls `run` once after at least `ms` milliseconds; 0: after the work that the event loop has ready. In a client, a
+   * "background" timer does not keep the process alive.
+   */
+  schedule(ms: number, run: () => void, kind?: "background"): Timer;
   /** The machine's boot, and the clock's shift in a time namespace. Clocks with equal ids show the same time. */
   readonly bootId: string;
 }

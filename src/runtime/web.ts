@@ -8,7 +8,7 @@ const clock: Clock = {
   // This clock stops during suspend. Calls then wait longer, which does no other harm.
   now: () => realTime.now(),
   wallMicros: () => realTime.wallMs() * 1e3,
-  schedule: (ms, run) => ({ cancel: realTime.after(ms, run) }),
+  schedule: (ms, run, kind) => ({ cancel: realTime.after(ms, run, kind) }),
   bootId: "",
 };
 

@@ -1,6 +1,6 @@
 // Import the client only by its entry, which stays outside this file's bundle.
 import {
-  type ClusterClient,
+  type ConnectedClient,
   connect,
   createClient,
   HedgerowError,
@@ -29,7 +29,7 @@ export interface TestNode extends AsyncDisposable {
   /** URL of the node, for `connect` and `attach`. */
   readonly address: string;
   /** A client of the node. `stop` closes it. */
-  readonly client: ClusterClient;
+  readonly client: ConnectedClient;
   /**
    * Takes a lock from its holder. Writes with its fence fail at once, and the holder notices the loss within an eighth
    * of its lease. Throws `not_found` if the lock is not held.

@@ -454,6 +454,29 @@ type BroadcastReply = {
     readonly node: string;
     readonly error: Error;
 };
+/** Messages of at most 4 MiB each. Do not reuse a buffer before the next message is requested. */
+type StreamInput = AsyncIterable<Bytes> | Iterable<Bytes>;
+interface StreamOptions extends CallOptions {
+    /** Data for the handler, at most 16 KiB. The node adds an `id` if there is none. */
+    readonly metadata?: Readonly<Record<string, string>> | undefined;
+}
+interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
+}
+/**
+ * Handles one stream. `messages` ends when the caller has sent all messages, and throws when the stream fails. The
+ * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
+ * this stream.
+ */
+type StreamHandler<Context = StreamContext> = (messages: AsyncIterableIterator<Uint8Array>, context: Context) => StreamInput | undefined | Promise<StreamInput | undefined>;
+interface StreamContext {
+    /** The `id` of the metadata. */
+    readonly id: string;
+    readonly metadata: Readonly<Record<string, string>>;
+    /** Address of the node that opened the stream. */
+    readonly from: string;
+    /** Aborts when the stream has ended, for any reason. */
+    readonly signal: AbortSignal;
+}
 
 /** An element of a subscription: a message, or a gap. */
 interface TopicMessage$1 {
@@ -1570,11 +1593,290 @@ interface Actor<State extends object, Methods = ActorMethods<State>> extends Omi
 /** The value of the option `actors`. */
 type Actors = readonly Actor<any>[];
 
+/** The four tiers of records, in the order in which they are filled. */
+declare const TIERS: readonly ["localMemory", "localDisk", "remoteMemory", "remoteDisk"];
+type Tier = (typeof TIERS)[number];
+/** Limits of a spill store. */
+interface SpillLimits$1 {
+    /** Maximum bytes of memory on each node. Default: the node's own limit. */
+    readonly memoryBytes?: number | undefined;
+    /** Maximum bytes of disk on each node. Default: the node's own limit. */
+    readonly diskBytes?: number | undefined;
+    /** Milliseconds that the store lives after its last use, 100 to one day. Default 30,000. */
+    readonly expiryMs?: number | undefined;
+}
+interface SpillWriter extends AsyncDisposable {
+    /**
+     * Appends one record. Text is stored as UTF-8. Returns `undefined` if the record was stored at once. Otherwise
+     * returns a promise that resolves when the record is stored. Await the promise before you append again or change the
+     * bytes. A stored record can be read.
+     *
+     * Throws directly or through the promise:
+     * - `too_large`: the record exceeds `maxRecordBytes`.
+     * - `no_space`: no node has capacity. A later record may succeed.
+     * - `data_lost`: a node with records of this store is gone. Close the store and start again.
+     * - `out_of_reach`: such a node does not respond. A later record may succeed.
+     * - `overloaded`: this writer's previous promise was not awaited.
+     * - `not_found`: the writer or the store is closed.
+     * - `invalid_argument`: the record is neither bytes nor text.
+     *
+     * @example
+     * await using writer = store.writer();
+     * for (let i = 0; i < 1_000_000; i++) {
+     *   const pending = writer.append(`order ${i}`);
+     *   if (pending !== undefined) await pending; // faster than an `await` for each record
+     * }
+     */
+    append(record: Uint8Array | string): Promise<void> | undefined;
+    /**
+     * Appends all records, and awaits promises where necessary.
+     *
+     * @example
+     * await using writer = store.writer();
+     * await writer.appendAll(["order 1", new Uint8Array([2])]);
+     */
+    appendAll(records: Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>): Promise<void>;
+    /**
+     * Closes the writer. Idempotent.
+     *
+     * @example
+     * const writer = store.writer();
+     * await writer.append("order 1");
+     * await writer.close(); // without other references, the store expires after `expiryMs`
+     */
+    close(): Promise<void>;
+}
+interface SpillReadOptions {
+    /** Index of the first record to read. Default 0. */
+    readonly from?: number | undefined;
+    readonly signal?: AbortSignal | undefined;
+}
+/**
+ * Reads records. Each iteration covers the records that exist when it begins, and you can iterate repeatedly. Yielded
+ * records are views: copy what you keep, and do not write to them. A view is valid until the next step.
+ *
+ * If a node does not respond, an iteration waits up to 10 s, or up to the store's expiry if that is shorter.
+ * Iterations throw:
+ * - `data_lost` with the range of lost records. Continue after them with `from`.
+ * - `out_of_reach` with the range of records on a node that does not respond. A later iteration may find them.
+ * - `not_found` if the store is closed.
+ * - `canceled`, or the HedgerowError with which the signal aborts.
+ *
+ * Leaving an iteration (`return`) also ends a step in progress.
+ */
+interface SpillReader extends AsyncIterable<Uint8Array> {
+    /**
+     * Yields many records at a time. Several times as fast as single records.
+     *
+     * @example
+     * let bytes = 0;
+     * for await (const batch of store.reader().batches()) {
+     *   for (const record of batch) bytes += record.length;
+     * }
+     */
+    batches(): AsyncIterableIterator<SpillBatch>;
+}
+/**
+ * Consecutive records, as views of their memory: copy what you keep, and do not write to them. Valid until the next
+ * step of the iteration.
+ */
+interface SpillBatch extends Iterable<Uint8Array> {
+    /** Index of the first record in the store. */
+    readonly first: number;
+    readonly length: number;
+    /** `length + 1` offsets: record `i` is `values` from `offsets[i]` to `offsets[i + 1]`. */
+    readonly offsets: Int32Array;
+    readonly values: Uint8Array;
+    /**
+     * A view of record `i` of the batch, from 0 to `length - 1`.
+     *
+     * @example
+     * for await (const batch of store.reader().batches()) console.log(batch.first, batch.at(0));
+     */
+    at(i: number): Uint8Array;
+}
+interface SpillStats {
+    readonly records: number;
+    /** Total bytes of the records. */
+    readonly bytes: number;
+    readonly tiers: Readonly<Record<Tier, TierStats>>;
+    /** Number of records on nodes that are known to be gone, or not to respond. Reading may reveal more. */
+    readonly lost: number;
+    readonly outOfReach: number;
+    /** Memory and disk of this node that the store uses, in bytes. */
+    readonly memoryUsed: number;
+    readonly diskUsed: number;
+    /** The store's limits, including defaults. */
+    readonly limits: {
+        readonly [Limit in keyof SpillLimits$1]-?: number;
+    };
+    /** Number of open writers and iterations in progress. */
+    readonly references: number;
+}
+interface TierStats {
+    readonly segments: number;
+    readonly records: number;
+    /** Total bytes of the records. */
+    readonly bytes: number;
+}
+
+/**
+ * A client's view of a spill store: records in the memory and on the disks of the cluster.
+ *
+ * The store lives while a writer is open or an iteration is in progress, and for `expiryMs` after its last use. It ends
+ * with the node that created it. Its calls then throw `not_found`.
+ */
+interface ClientSpillStore extends AsyncDisposable {
+    readonly name: string;
+    /** Names this store for `findSpill`, at any node and in any process. */
+    readonly handle: string;
+    /** Maximum bytes of a record. */
+    readonly maxRecordBytes: number;
+    /**
+     * Creates a writer. Several writers can append at the same time, and the records of each keep their order.
+     *
+     * @example
+     * await using writer = clientStore.writer();
+     * await writer.append("order 1");
+     */
+    writer(): ClientSpillWriter;
+    /**
+     * Creates a reader, which starts at record `from`. Each iteration first flushes the open writers of this object. Its
+     * records and batches stay valid, but a record that you keep holds the memory of its whole batch, up to 1 MiB.
+     *
+     * @example
+     * for await (const record of clientStore.reader({ from: 100 })) console.log(record.length);
+     */
+    reader(options?: SpillReadOptions): SpillReader;
+    /**
+     * Flushes the open writers of this object, and returns the store's size, tiers, losses and limits.
+     *
+     * @example
+     * const { records, bytes } = await clientStore.stats();
+     */
+    stats(options?: CallOptions): Promise<SpillStats>;
+    /**
+     * Frees all records, even if other processes use them, and drops the records that its writers have buffered.
+     * Idempotent. Disposing does the same.
+     *
+     * @example
+     * await clientStore.close();
+     */
+    close(): Promise<void>;
+}
+/**
+ * A writer that sends its records in batches of up to 1 MiB. After a failed call it keeps them, and the next call sends them
+ * again, so no record is lost or stored twice. Close it, or its last records may be missing.
+ */
+interface ClientSpillWriter extends SpillWriter {
+    /**
+     * Copies one record into the writer's buffer. Text is stored as UTF-8. Returns a promise while both buffers are full, and
+     * when the event loop needs a turn. Await it before you append again or change the bytes. If the call fails, it has not
+     * taken its record.
+     *
+     * Throws directly or through the promise:
+     * - `too_large`: the record exceeds `maxRecordBytes`.
+     * - `overloaded`: this writer's previous promise was not awaited.
+     * - `not_found`: the writer or the store is closed.
+     * - `invalid_argument`: the record is neither bytes nor text.
+     * - The errors of `flush`, for earlier records.
+     *
+     * @example
+     * await using writer = clientStore.writer();
+     * for (let i = 0; i < 1_000_000; i++) {
+     *   const pending = writer.append(`order ${i}`);
+     *   if (pending !== undefined) await pending; // faster than an `await` for each record
+     * }
+     */
+    append(record: Uint8Array | string): Promise<void> | undefined;
+    /**
+     * Resolves when the store has all appended records, so other processes can read them. Throws `no_space`, `data_lost`,
+     * `out_of_reach`, `not_found`, `unavailable`, `timeout`, `outcome_unknown`, `stopped`.
+     *
+     * @example
+     * await using writer = clientStore.writer();
+     * await writer.append("order 1");
+     * await writer.flush();
+     */
+    flush(): Promise<void>;
+    /**
+     * Flushes and closes the writer. If the flush fails, the writer is closed too, and the error says how many records may be
+     * missing. Idempotent. Disposing does the same.
+     *
+     * @example
+     * const writer = clientStore.writer();
+     * await writer.append("order 1");
+     * await writer.close();
+     */
+    close(): Promise<void>;
+}
+
+/**
+ * The result of `connect`: a `ClusterClient` with the library's streams and spill stores. All of these methods but
+ * `broadcastStream` throw `not_supported` at a node before 0.7.0.
+ */
+interface ConnectedClient extends ClusterClient {
+    /**
+     * Like `broadcast`, but yields each reply as it arrives. The message leaves when the loop begins.
+     *
+     * @example
+     * for await (const reply of connected.broadcastStream("who has user-1?")) {
+     *   if ("data" in reply && reply.data.length > 0) break; // the first hit is enough
+     * }
+     */
+    broadcastStream(data: Bytes, options?: BroadcastOptions): AsyncIterableIterator<BroadcastReply>;
+    /**
+     * Opens a stream to the leader's `onStream` and yields the replies. The stream opens at once, and is full duplex, with
+     * back-pressure in both directions. It has no default timeout. Leaving the loop ends it on both sides.
+     *
+     * The replies end when the handler ends. If the stream fails, the replies that arrived come first, then the error:
+     * - `no_leader`, `no_handler`, `handler_failed`, `overloaded`, `timeout`, `canceled`, `stopped`, or the error of `input`.
+     * - `not_leader`: another node leads now. A stream never moves to a new leader.
+     * - `outcome_unknown`: the stream was cut, as by the crash of a node or of the handler's process.
+     * - `too_large`: a message exceeds 4 MiB. Or 16 MiB of unread replies have blocked `input` for 2 s, or for 30 s once you
+     *   have read a reply.
+     *
+     * @example
+     * for await (const reply of connected.streamToLeader(["one", "two"])) console.log(textOf(reply));
+     */
+    streamToLeader(input: StreamInput, options?: StreamOptions): AsyncIterableIterator<Uint8Array>;
+    /**
+     * Like `streamToLeader`, but to the `onStreamBroadcast` of all members. Each member gets all of `input`, and each reply
+     * names its member. If the stream of one member fails, its last reply carries the error, and the other members continue.
+     * The slowest member sets the pace.
+     *
+     * @example
+     * for await (const reply of connected.streamBroadcast(["one", "two"])) {
+     *   console.log(reply.node, "data" in reply ? reply.data.length : reply.error.message);
+     * }
+     */
+    streamBroadcast(input: StreamInput, options?: StreamBroadcastOptions): AsyncIterableIterator<BroadcastReply>;
+    /**
+     * Opens the called node's spill store of this name, and creates it if necessary. Behind a Service each call may reach
+     * another node, so give other processes the store's `handle`, not its name. Throws `other_limit` if the store exists
+     * with limits other than the given ones, and `invalid_argument`.
+     *
+     * @example
+     * await using store = await connected.spill("orders", { memoryBytes: 2 ** 26 });
+     * await using writer = store.writer();
+     * await writer.append("order 1");
+     */
+    spill(name: string, limits?: SpillLimits$1): Promise<ClientSpillStore>;
+    /**
+     * Opens an existing spill store: by its `handle` at any node, or by its name at the called node. Throws `not_found`.
+     *
+     * @example
+     * const { handle } = await connected.spill("orders");
+     * const store = await connected.findSpill(handle); // in any process
+     */
+    findSpill(nameOrHandle: string, options?: CallOptions): Promise<ClientSpillStore>;
+}
+
 /**
  * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
- * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
- * `actors`, `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active
- * and the others stand by.
+ * attachment. The process can lead while it has `onSend`, `onStream` or a `whileLeader` task. It can own keys while it has
+ * `onKey`, `actors`, `keyStates`, a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is
+ * active and the others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
@@ -1589,6 +1891,15 @@ interface AttachedNode extends ClusterMember, ClusterClient {
     ownerOf(key: string, options?: CallOptions): Promise<MemberInfo | null>;
     /** Maps keys to members, by the node's `--sharder`. Needs no store, and gives no lock. */
     readonly sharder: AttachedSharder;
+}
+/** The result of `attach`: an `AttachedNode` with the streams and spill stores of a `ConnectedClient`. */
+interface AttachedClient extends AttachedNode, ConnectedClient {
+}
+/** The context of `onStreamBroadcast` in an attached process. */
+interface AttachedStreamContext extends StreamContext, Pick<HandlerContext<AttachedClient>, "node"> {
+}
+/** The context of `onStream` in an attached process. Pass it to `put` as `fence`: the put fails once another process leads. */
+interface LeaderStreamContext extends AttachedStreamContext, Pick<SendContext, "name" | "token"> {
 }
 /** Asks the node's sharder. Participants own keys; for the view `read`, terminating members do too. */
 interface AttachedSharder {
@@ -1611,16 +1922,23 @@ interface AttachedSharder {
 /** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`, or `rejected` after `Rejected`. */
 interface AttachHandlers {
     /** Handles `send` while this process leads. Its context is the leader's fence. */
-    readonly onSend?: Handler<SendContext<AttachedNode>> | undefined;
+    readonly onSend?: Handler<SendContext<AttachedClient>> | undefined;
     /** Handles `broadcast`, in every process that has this handler. */
-    readonly onBroadcast?: Handler<HandlerContext<AttachedNode>> | undefined;
+    readonly onBroadcast?: Handler<HandlerContext<AttachedClient>> | undefined;
+    /** Handles `streamToLeader` while this process leads. Its context is the leader's fence. Needs a node of 0.7.0. */
+    readonly onStream?: StreamHandler<LeaderStreamContext> | undefined;
+    /**
+     * Handles `streamBroadcast`, in every process that has this handler. Of several at one node, the oldest one's replies
+     * count. Needs a node of 0.7.0.
+     */
+    readonly onStreamBroadcast?: StreamHandler<AttachedStreamContext> | undefined;
     /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
-    readonly onKey?: Handler<KeyContext<AttachedNode>> | undefined;
+    readonly onKey?: Handler<KeyContext<AttachedClient>> | undefined;
     /**
      * Handles `sendToOwner` and the alarms for the keys under these prefixes, in place of `onKey`. Each prefix must be a
      * state prefix of the cluster, as by a node's `--state-prefix`.
      */
-    readonly keyStates?: KeyStates<AttachedNode> | undefined;
+    readonly keyStates?: KeyStates<AttachedClient> | undefined;
     /** Serves the calls and alarms of these actors, as `keyStates` does for its prefixes. No two prefixes may overlap. */
     readonly actors?: Actors | undefined;
     /** Called when this process may have missed a broadcast. Drop your caches here. */
@@ -8565,7 +8883,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
  * With `actors` or `keyStates` it throws `not_found` if the cluster lacks a prefix, and `not_supported` at a node before
- * 0.6.0, or before 0.7.0 for a `version`.
+ * 0.6.0, or before 0.7.0 for a `version`. A handler of streams also needs 0.7.0.
  * With `background` it returns at once, and throws only `invalid_argument`.
  *
  * @example
@@ -8577,7 +8895,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  *   },
  * });
  */
-declare function attach(address: string, options?: AttachOptions): Promise<AttachedNode>;
+declare function attach(address: string, options?: AttachOptions): Promise<AttachedClient>;
 
 /** The client calls the batch methods by itself. */
 type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
@@ -8668,6 +8986,31 @@ type MethodExamples = {
      * for await (const { node, outcome } of client.streamBroadcast(requests())) console.log(node, outcome.case);
      */
     streamBroadcast: Methods["streamBroadcast"];
+    /**
+     * @example
+     * const { stream, maxMessageBytes } = await client.openStream({}); // `connect` does all this for you
+     */
+    openStream: Methods["openStream"];
+    /**
+     * @example
+     * const { stream } = await client.openStream({});
+     * const messages = { values: new TextEncoder().encode("hello"), offsets: new Uint8Array(Int32Array.of(0, 5).buffer) };
+     * const { accepted, closed } = await client.writeStream({ stream, sequence: 1n, messages, end: true });
+     */
+    writeStream: Methods["writeStream"];
+    /**
+     * @example
+     * const { stream } = await client.openStream({});
+     * await client.writeStream({ stream, sequence: 1n, end: true });
+     * const { parts, end, failure } = await client.readStream({ stream, sequence: 1n });
+     */
+    readStream: Methods["readStream"];
+    /**
+     * @example
+     * const { stream } = await client.openStream({});
+     * await client.closeStream({ stream });
+     */
+    closeStream: Methods["closeStream"];
     /**
      * @example
      * for await (const { members } of client.watchMembers({})) console.log(members.length);
@@ -8916,6 +9259,37 @@ type MethodExamples = {
     spillStats: Methods["spillStats"];
     /**
      * @example
+     * const { store } = await client.spillOpen({ name: "orders" }); // `connect` does all this for you
+     */
+    spillOpen: Methods["spillOpen"];
+    /**
+     * @example
+     * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+     * const { store } = await client.spillFind({ store: handle });
+     */
+    spillFind: Methods["spillFind"];
+    /**
+     * @example
+     * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+     * const { writer } = await client.spillAppend({ handle });
+     * const records = { values: new TextEncoder().encode("order 1"), offsets: new Uint8Array(Int32Array.of(0, 7).buffer) };
+     * await client.spillAppend({ handle, writer, first: 0n, records });
+     */
+    spillAppend: Methods["spillAppend"];
+    /**
+     * @example
+     * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+     * const { records, to } = await client.spillFetch({ handle, from: 0n });
+     */
+    spillFetch: Methods["spillFetch"];
+    /**
+     * @example
+     * const handle = (await client.spillOpen({ name: "orders" })).store?.handle ?? "";
+     * await client.spillFree({ handle });
+     */
+    spillFree: Methods["spillFree"];
+    /**
+     * @example
      * const { attachment, shards } = await client.attach({ process: "orders/1" }); // `attach` does all this for you
      */
     attach: Methods["attach"];
@@ -8979,7 +9353,7 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  * await using cluster = connect("http://127.0.0.1:9090"); // or an array of URLs, or { addresses, token, tls }
  * await cluster.withLock("orders", (held) => cluster.put("orders", "42", { fence: held }));
  */
-declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
+declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
 export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamMembers, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };

@@ -243,6 +243,7 @@ var KINDS = {
     "{ name, token } of a held lock, two strings; permits and broadcasts have no fence",
     (given) => isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token"))
   ],
+  from: NUMBER,
   fromId: TEXT,
   graceMs: MILLISECONDS,
   id: TEXT,
@@ -1515,6 +1516,8 @@ function checkOne(what, name, [fix, is], given) {
 var OPTIONS2 = {
   onSend: CALLBACK_RULE,
   onBroadcast: CALLBACK_RULE,
+  onStream: CALLBACK_RULE,
+  onStreamBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
   keyStates: ['an object such as { "games/": keyState(…) }', isObject],
   actors: ["an array such as [Auction]", Array.isArray],
@@ -1534,6 +1537,8 @@ function attachOptionsOf(address, options = {}) {
   const {
     onSend,
     onBroadcast,
+    onStream,
+    onStreamBroadcast,
     onKey,
     keyStates,
     actors,
@@ -1548,7 +1553,7 @@ function attachOptionsOf(address, options = {}) {
     refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
-    handlers: { onSend, onBroadcast, onKey, keyStates, actors, onGap },
+    handlers: { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal }
   };
 }
@@ -1686,8 +1691,22 @@ function batchFromWire(response) {
   const code = isErrorCode(outage.code) ? outage.code : "unavailable";
   return { ...batch, error: new HedgerowError(code, outage.message) };
 }
-function replyFromWire({ node, outcome }) {
-  return outcome.case === "error" ? { node, error: new Error(outcome.value) } : { node, data: outcome.value ?? new Uint8Array };
+function replyFromWire({
+  node,
+  outcome,
+  errorCode
+}) {
+  if (outcome.case !== "error")
+    return { node, data: outcome.value ?? new Uint8Array };
+  if (errorCode === undefined)
+    return { node, error: new Error(outcome.value) };
+  return { node, error: failureFromWire({ code: errorCode, message: outcome.value }) };
+}
+function failureFromWire({
+  code,
+  message
+}) {
+  return new HedgerowError(isErrorCode(code) ? code : "outcome_unknown", message);
 }
 function memberFromWire(member) {
   const { name, address, incarnation, release } = member;
@@ -1831,6 +1850,22 @@ function isLoopbackUrl(url) {
 import {
   universalClientResponseFromFetch
 } from "@connectrpc/connect/protocol";
+
+// src/runtime/join-bytes.ts
+function lengthOf(parts) {
+  return parts.reduce((sum, { length }) => sum + length, 0);
+}
+function joinBytes(parts) {
+  const joined = new Uint8Array(lengthOf(parts));
+  let at = 0;
+  for (const part of parts) {
+    joined.set(part, at);
+    at += part.length;
+  }
+  return joined;
+}
+
+// src/client/transport/http-client.ts
 var IS_DENO = "Deno" in globalThis;
 var REPEATS_WHOLE_BODIES = IS_DENO;
 function abortable(response, signal) {
@@ -1885,7 +1920,7 @@ async function bytesOf(body) {
   const chunks = [];
   for await (const chunk of body)
     chunks.push(chunk);
-  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+  return chunks.length === 1 ? chunks[0] : joinBytes(chunks);
 }
 function streamOf(body) {
   const chunks = body[Symbol.asyncIterator]();
@@ -1958,6 +1993,35 @@ function checkUrl(given) {
   if (/^https?:\/\//.test(text) && URL.canParse(text))
     return text.replace(/\/+$/, "");
   throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
+}
+
+// src/api/checks/spill-handle.ts
+var HANDLE_PREFIX = "hedgerow-spill:";
+function isHandle(text) {
+  return text.startsWith(HANDLE_PREFIX);
+}
+function refuseHandle(name, fix) {
+  if (isHandle(name))
+    throw usageError(`the name of the spill store is a handle: ${fix}`);
+}
+
+// src/api/checks/spill.ts
+function checkClientSpill(name, limits) {
+  checkArguments("spill", { name }, limits, OPTIONS_OF.spill);
+  refuseHandle(name, "give it to findSpill");
+  for (const [limit, given] of Object.entries(limits ?? {})) {
+    if (given !== undefined && !isCount(given))
+      throw usageError(`spill: ${limit} ${given}: give a whole number, minimum 0`);
+  }
+}
+function checkReadOptions(options) {
+  checkArguments("reader", {}, options, ["from", "signal"]);
+  const { from = 0 } = options ?? {};
+  if (!isCount(from))
+    throw usageError(`from ${from}: give the index of a record`);
+}
+function isCount(given) {
+  return Number.isSafeInteger(given) && given >= 0;
 }
 
 // src/runtime/copy-bytes.ts
@@ -2914,11 +2978,13 @@ function afterAtomicWait(ms, run) {
 var realTime = {
   now: IS_BUN ? bunClock() : readStopwatch,
   wallMs,
-  after(ms, run) {
+  after(ms, run, kind) {
     const { setTimeout, clearTimeout } = timers();
     if (IS_BUN && "clock" in setTimeout)
       return afterAtomicWait(ms, run);
     const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    if (kind === "background")
+      timer.unref?.();
     return () => clearTimeout(timer);
   },
   afterIo: timersModule.setImmediate === undefined ? null : (run) => {
@@ -2932,7 +2998,7 @@ var realTime = {
 var clock = {
   now: () => realTime.now(),
   wallMicros: () => realTime.wallMs() * 1000,
-  schedule: (ms, run) => ({ cancel: realTime.after(ms, run) }),
+  schedule: (ms, run, kind) => ({ cancel: realTime.after(ms, run, kind) }),
   bootId: ""
 };
 var afterTurn = realTime.afterIo ?? ((run) => Promise.resolve().then(run));
@@ -3256,6 +3322,39 @@ function retryDelayFromWire(ms) {
   return ms === 0 ? undefined : ms;
 }
 
+// src/client/transport/batch-request.ts
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+var LARGE_BYTES = 16 * 1024;
+function withOneCopy(schema, codec) {
+  const field = schema.fields.find(({ message }) => message === ByteBatchSchema);
+  if (field === undefined)
+    return codec;
+  const { values: valuesField, offsets: offsetsField } = ByteBatchSchema.field;
+  return {
+    parse: codec.parse,
+    serialize(request) {
+      const batch = Reflect.get(request, field.localName);
+      if (!isLarge(batch))
+        return codec.serialize(request);
+      const { values, offsets } = batch;
+      const content = [
+        headOf(valuesField, values.length),
+        values,
+        headOf(offsetsField, offsets.length),
+        offsets
+      ];
+      const others = codec.serialize({ ...request, [field.localName]: undefined });
+      return joinBytes([others, headOf(field, lengthOf(content)), ...content]);
+    }
+  };
+}
+function isLarge(batch) {
+  return batch !== undefined && batch.values.length >= LARGE_BYTES;
+}
+function headOf({ number }, length) {
+  return new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(length).finish();
+}
+
 // src/client/transport/response-decoder.ts
 import { Code as Code3, ConnectError as ConnectError2 } from "@connectrpc/connect";
 import { endStreamFlag, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
@@ -3352,7 +3451,7 @@ function codecOf(method) {
   let codec = codecs.get(method);
   if (codec === undefined) {
     const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
-    codec = { request: lookup.getI(true), response: lookup.getO(true) };
+    codec = { request: withOneCopy(method.input, lookup.getI(true)), response: lookup.getO(true) };
     codecs.set(method, codec);
   }
   return codec;
@@ -4300,6 +4399,7 @@ function interruptedError(what, reason) {
 }
 
 // src/client/transport/retry-rules.ts
+var STREAM_WAIT_MS = 2000;
 var IDEMPOTENCY = {
   status: "read",
   put: "by id",
@@ -6000,6 +6100,8 @@ function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
+  if (isMessage2(request, ReadStreamRequestSchema) || isMessage2(request, WriteStreamRequestSchema))
+    return STREAM_WAIT_MS;
   const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
   return isClaim && request.wait !== undefined ? durationMs5(request.wait) : 0;
 }
@@ -7031,11 +7133,1153 @@ async function onlyOne(messages) {
   throw new HedgerowError("outcome_unknown", "the stream ended without a reply: check whether the call took effect");
 }
 
+// src/client/spill/client-spills.ts
+import { durationFromMs as durationFromMs4 } from "@bufbuild/protobuf/wkt";
+
+// src/client/spill/remote-spill-store.ts
+import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+
+// src/rpc/byte-batch.ts
+var MAX_BATCH_BYTES2 = 1024 * 1024;
+var OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
+var FIRST_VALUE_BYTES = 1024;
+var FIRST_OFFSETS = 16;
+
+class BatchItems {
+  length;
+  values;
+  offsets;
+  constructor(batch) {
+    this.values = batch?.values ?? new Uint8Array;
+    this.offsets = offsetsOf(batch?.offsets ?? new Uint8Array, this.values.length);
+    this.length = this.offsets.length - 1;
+  }
+  at(i) {
+    return this.values.subarray(this.offsets[i], this.offsets[i + 1]);
+  }
+  *[Symbol.iterator]() {
+    for (let i = 0;i < this.length; i++)
+      yield this.at(i);
+  }
+}
+function offsetsOf(bytes, valueBytes) {
+  if (bytes.length % OFFSET_BYTES !== 0)
+    throw invalidOffsetsError();
+  const offsets = new Int32Array(Math.max(1, bytes.length / OFFSET_BYTES));
+  new Uint8Array(offsets.buffer).set(bytes);
+  let end = 0;
+  for (const offset of offsets) {
+    if (offset < end)
+      throw invalidOffsetsError();
+    end = offset;
+  }
+  if (offsets[0] !== 0 || end !== valueBytes)
+    throw invalidOffsetsError();
+  return offsets;
+}
+function invalidOffsetsError() {
+  const fix = "give 32-bit integers that rise from 0 to the length of the values";
+  return new HedgerowError("invalid_argument", `a batch has invalid offsets: ${fix}`);
+}
+
+class BatchBuilder {
+  #values = new Uint8Array(FIRST_VALUE_BYTES);
+  #offsets = new Int32Array(FIRST_OFFSETS);
+  #length = 0;
+  #valueBytes = 0;
+  get length() {
+    return this.#length;
+  }
+  get bytes() {
+    return this.#valueBytes + OFFSET_BYTES * (this.#length + 1);
+  }
+  fits(itemBytes) {
+    return this.#length === 0 || this.bytes + itemBytes + OFFSET_BYTES <= MAX_BATCH_BYTES2;
+  }
+  add(item) {
+    const end = this.#valueBytes + item.length;
+    if (end > this.#values.length) {
+      const grown = new Uint8Array(Math.max(end, Math.min(4 * end, MAX_BATCH_BYTES2)));
+      grown.set(this.#values.subarray(0, this.#valueBytes));
+      this.#values = grown;
+    }
+    if (this.#length + 1 === this.#offsets.length) {
+      const grown = new Int32Array(4 * this.#offsets.length);
+      grown.set(this.#offsets);
+      this.#offsets = grown;
+    }
+    this.#values.set(item, this.#valueBytes);
+    this.#valueBytes = end;
+    this.#offsets[++this.#length] = end;
+  }
+  clear() {
+    this.#length = 0;
+    this.#valueBytes = 0;
+  }
+  toWire() {
+    const offsetBytes = this.#length === 0 ? 0 : OFFSET_BYTES * (this.#length + 1);
+    return {
+      values: this.#values.subarray(0, this.#valueBytes),
+      offsets: new Uint8Array(this.#offsets.buffer, 0, offsetBytes)
+    };
+  }
+}
+
+// src/client/items/item-pacer.ts
+var MAX_STRIDE = 32;
+var SLOW_MS = 1;
+
+class ItemPacer {
+  clock;
+  #budget;
+  #stride = 1;
+  #untilCheck = 1;
+  #checkedAt = Number.NEGATIVE_INFINITY;
+  constructor(clock) {
+    this.clock = clock;
+    this.#budget = EventLoopBudget.ofStreams(clock);
+  }
+  pass() {
+    if (--this.#untilCheck > 0)
+      return;
+    const now = this.clock.now();
+    this.#stride = now - this.#checkedAt < SLOW_MS ? Math.min(2 * this.#stride, MAX_STRIDE) : 1;
+    this.#untilCheck = this.#stride;
+    this.#checkedAt = now;
+    return this.#budget.waitIfSpent();
+  }
+}
+
+// src/client/items/item-iterator.ts
+var DONE = { done: true, value: undefined };
+
+class ItemIterator {
+  batches;
+  #pacer;
+  #batch = null;
+  #index = 0;
+  #isLeft = false;
+  #last = null;
+  constructor(clock, batches) {
+    this.batches = batches;
+    this.#pacer = new ItemPacer(clock);
+  }
+  next() {
+    const before = this.#last ?? this.#pacer.pass();
+    const batch = this.#batch;
+    if (before === undefined && batch !== null && this.#index < batch.length)
+      return Promise.resolve({ done: false, value: batch.at(this.#index++) });
+    const step = this.#step(before).finally(() => {
+      if (this.#last === step)
+        this.#last = null;
+    });
+    this.#last = step;
+    return step;
+  }
+  async return() {
+    this.#isLeft = true;
+    this.skipBatch();
+    await this.batches.return?.();
+    return DONE;
+  }
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+  skipBatch() {
+    this.#batch = null;
+  }
+  async #step(before) {
+    await before?.catch(() => {});
+    while (!this.#isLeft) {
+      const batch = this.#batch;
+      if (batch !== null && this.#index < batch.length)
+        return { done: false, value: batch.at(this.#index++) };
+      this.#batch = null;
+      const next = await this.batches.next();
+      if (next.done)
+        break;
+      this.#batch = next.value;
+      this.#index = 0;
+    }
+    return DONE;
+  }
+}
+
+// src/client/spill/keep-alive.ts
+var MAX_IDLE_MS = 1e4;
+
+class KeepAlive {
+  calls;
+  expiryMs;
+  ping;
+  #timer = null;
+  #callsInFlight = 0;
+  #isStopped = false;
+  constructor(calls, expiryMs, ping) {
+    this.calls = calls;
+    this.expiryMs = expiryMs;
+    this.ping = ping;
+  }
+  async track(call) {
+    this.#timer?.cancel();
+    this.#callsInFlight++;
+    try {
+      return await call;
+    } catch (error) {
+      if (HedgerowError.is(error, "not_found"))
+        this.stop();
+      throw error;
+    } finally {
+      if (--this.#callsInFlight === 0)
+        this.#schedule();
+    }
+  }
+  stop() {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+  #schedule() {
+    const { clock, shutdown } = this.calls;
+    if (this.#isStopped || shutdown.aborted)
+      return;
+    const ping = () => void this.ping().catch(() => {});
+    this.#timer = clock.schedule(Math.min(this.expiryMs / 3, MAX_IDLE_MS), ping, "background");
+  }
+}
+
+// src/client/spill/remote-spill-reader.ts
+var abandoned = new FinalizationRegistry((fetcher) => fetcher.end());
+
+class RemoteSpillReader {
+  #store;
+  #options;
+  #flushWriters;
+  constructor(store, options, flushWriters) {
+    this.#store = store;
+    this.#options = options;
+    this.#flushWriters = flushWriters;
+  }
+  batches() {
+    const fetcher = new Fetcher(this.#store, this.#options.signal);
+    const batches = this.#fetchAll(fetcher);
+    abandoned.register(batches, fetcher);
+    return onLeave(batches, () => fetcher.end());
+  }
+  [Symbol.asyncIterator]() {
+    return new ItemIterator(this.#store.calls.clock, this.batches());
+  }
+  async* #fetchAll(fetcher) {
+    const { operation } = fetcher;
+    let next = this.#options.from ?? 0;
+    let to;
+    try {
+      operation.check();
+      await operation.race(this.#flushWriters());
+      for (let ahead = fetcher.fetch(next, to);to === undefined || next < to; ) {
+        const response = await ahead;
+        to ??= Number(response.to);
+        const batch = this.#batchOf(response, next, to);
+        next += batch.length;
+        if (next < to)
+          ahead = fetcher.fetch(next, to);
+        if (batch.length > 0)
+          yield batch;
+        operation.check();
+      }
+    } catch (error) {
+      if (!fetcher.hasEnded)
+        throw error;
+    } finally {
+      fetcher.end();
+    }
+  }
+  #batchOf({ records }, first, to) {
+    try {
+      const batch = new FetchedBatch(first, records);
+      const wanted = Math.max(0, to - first);
+      if (batch.length <= wanted && batch.length >= Math.min(1, wanted))
+        return batch;
+      throw new RangeError(`it has ${batch.length} records, but ${wanted} remain`);
+    } catch (cause) {
+      const problem = `the response for record ${first} is invalid (${messageOf(cause)})`;
+      const message = `spill store ${this.#store.name}: ${problem}: read again from there`;
+      throw new HedgerowError("internal", message, { cause });
+    }
+  }
+}
+
+class Fetcher {
+  store;
+  operation;
+  hasEnded = false;
+  #keepAlive;
+  constructor(store, signal) {
+    this.store = store;
+    const { calls, name, expiryMs, closed } = store;
+    const what = `reading spill store ${name}`;
+    this.operation = new Operation(calls.clock, what, { signal }, Infinity, closed);
+    this.#keepAlive = new KeepAlive(calls, expiryMs, () => this.#ping());
+  }
+  fetch(from, to) {
+    const { calls, handle } = this.store;
+    const request = { handle, from: BigInt(from), ...to !== undefined && { to: BigInt(to) } };
+    const call = calls.call("spillFetch", request, { signal: this.operation.signal });
+    const response = this.#keepAlive.track(call);
+    response.catch(() => {});
+    return response;
+  }
+  end() {
+    this.hasEnded = true;
+    this.#keepAlive.stop();
+    this.operation.abandon();
+  }
+  async #ping() {
+    const { calls, handle: store } = this.store;
+    this.operation.check();
+    const { signal } = this.operation;
+    await this.#keepAlive.track(calls.call("spillFind", { store }, { signal }));
+  }
+}
+
+class FetchedBatch extends BatchItems {
+  first;
+  constructor(first, records) {
+    super(records);
+    this.first = first;
+  }
+  at(i) {
+    if (!(i >= 0 && i < this.length))
+      throw new RangeError(`no record ${i} in the batch`);
+    return super.at(i);
+  }
+}
+
+// src/client/spill/remote-spill-store.ts
+class RemoteSpillStore {
+  name;
+  handle;
+  maxRecordBytes;
+  #owner;
+  #link;
+  #closed = new AbortController;
+  #freeing = null;
+  constructor(owner, given) {
+    const status = checkedStatus(given);
+    const { name, handle = "", maxRecordBytes = 0 } = status;
+    const { expiryMs } = statsOf(status).limits;
+    this.name = name;
+    this.handle = handle;
+    this.maxRecordBytes = maxRecordBytes;
+    this.#owner = owner;
+    this.#link = { calls: owner.calls, name, handle, expiryMs, closed: this.#closed.signal };
+  }
+  writer() {
+    this.#closed.signal.throwIfAborted();
+    return this.#owner.writers.open(this.#link, this.maxRecordBytes);
+  }
+  reader(options) {
+    this.#closed.signal.throwIfAborted();
+    checkReadOptions(options);
+    const flushWriters = () => this.#owner.writers.flush(this.#link);
+    return new RemoteSpillReader(this.#link, { ...options }, flushWriters);
+  }
+  stats(options) {
+    const { calls, writers, inFlight } = this.#owner;
+    return inFlight.run(async () => {
+      let __stack = [];
+      try {
+        checkArguments("stats", {}, options, OPTIONS_OF.call);
+        const operation = __using(__stack, new Operation(calls.clock, "stats", options ?? {}, Infinity, this.#link.closed), 0);
+        operation.check();
+        await operation.race(writers.flush(this.#link));
+        const timeoutMs = options?.timeoutMs === undefined ? undefined : operation.remainingMs();
+        const call = callOf({ timeoutMs, signal: options?.signal });
+        const { store } = await calls.call("spillFind", { store: this.handle }, call);
+        return statsOf(checkedStatus(store));
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
+      }
+    });
+  }
+  async close() {
+    const { calls, writers, inFlight } = this.#owner;
+    const reason = new HedgerowError("not_found", `spill store ${this.name} was closed: open it again`);
+    this.#closed.abort(reason);
+    writers.drop(this.#link, reason);
+    this.#freeing ??= inFlight.run(() => calls.call("spillFree", { handle: this.handle }));
+    try {
+      await this.#freeing;
+    } catch (error) {
+      this.#freeing = null;
+      throw error;
+    }
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+}
+function checkedStatus(status) {
+  if (status?.handle && status.limits?.expiry)
+    return status;
+  throw new HedgerowError("internal", "the response describes no spill store: check the address");
+}
+function statsOf(status) {
+  const { limits } = status;
+  return {
+    records: Number(status.records),
+    bytes: Number(status.bytes),
+    tiers: {
+      localMemory: tierOf(status.localMemory),
+      localDisk: tierOf(status.localDisk),
+      remoteMemory: tierOf(status.remoteMemory),
+      remoteDisk: tierOf(status.remoteDisk)
+    },
+    lost: Number(status.lost),
+    outOfReach: Number(status.outOfReach),
+    memoryUsed: Number(status.memoryUsed ?? 0),
+    diskUsed: Number(status.diskUsed ?? 0),
+    limits: {
+      memoryBytes: Number(limits?.memoryBytes ?? 0),
+      diskBytes: Number(limits?.diskBytes ?? 0),
+      expiryMs: limits?.expiry ? durationMs6(limits.expiry) : 0
+    },
+    references: status.references
+  };
+}
+function tierOf(tier) {
+  const { segments = 0, records = 0n, bytes = 0n } = tier ?? {};
+  return { segments, records: Number(records), bytes: Number(bytes) };
+}
+
+// src/client/spill/client-spills.ts
+class ClientSpills {
+  owner;
+  constructor(owner) {
+    this.owner = owner;
+  }
+  async open(name, given = {}) {
+    const { memoryBytes, diskBytes, expiryMs } = given;
+    const limits = {
+      ...memoryBytes !== undefined && { memoryBytes: BigInt(memoryBytes) },
+      ...diskBytes !== undefined && { diskBytes: BigInt(diskBytes) },
+      ...expiryMs !== undefined && { expiry: durationFromMs4(expiryMs) }
+    };
+    const { store } = await this.owner.calls.call("spillOpen", { name, limits });
+    return new RemoteSpillStore(this.owner, store);
+  }
+  async find(nameOrHandle, options) {
+    const { calls } = this.owner;
+    const { store } = await calls.call("spillFind", { store: nameOrHandle }, callOf(options));
+    return new RemoteSpillStore(this.owner, store);
+  }
+}
+
+// src/client/spill/record-sender.ts
+class RecordSender {
+  store;
+  onEnd;
+  #keepAlive;
+  #filling = new BatchBuilder;
+  #sealed = new BatchBuilder;
+  #writer = 0n;
+  #stored = 0;
+  #sending = null;
+  #refusal = null;
+  #closing = null;
+  #isOver = false;
+  constructor(store, onEnd) {
+    this.store = store;
+    this.onEnd = onEnd;
+    this.#keepAlive = new KeepAlive(store.calls, store.expiryMs, () => this.#ping());
+    this.#ping().catch(() => {});
+  }
+  get refusal() {
+    return this.#refusal;
+  }
+  get unsent() {
+    return this.#sealed.length + this.#filling.length;
+  }
+  tryAdd(record) {
+    if (!this.#filling.fits(record.length)) {
+      if (this.#sealed.length > 0)
+        return false;
+      this.#seal();
+      this.#startSending();
+    }
+    this.#filling.add(record);
+    return true;
+  }
+  async sendOldest() {
+    const sending = this.#startSending();
+    try {
+      await sending;
+    } finally {
+      if (this.#sending === sending)
+        this.#sending = null;
+    }
+    if (this.#isOver)
+      throw this.#refusal;
+  }
+  async flush() {
+    const count = this.#stored + this.unsent;
+    while (this.#stored < count) {
+      this.#seal();
+      await this.sendOldest();
+    }
+  }
+  close(reason) {
+    if (this.#closing !== null)
+      return this.#closing.catch(() => {});
+    this.#refusal ??= reason;
+    this.#closing = this.#close();
+    return this.#closing;
+  }
+  drop(reason) {
+    this.#refusal ??= reason;
+    this.#end();
+  }
+  async #close() {
+    try {
+      while (this.unsent > 0 && !this.#isOver)
+        await this.flush();
+    } catch (error) {
+      if (!this.store.closed.aborted)
+        throw this.#missingRecordsError(HedgerowError.from(error));
+    } finally {
+      this.#end();
+    }
+  }
+  #end() {
+    this.#isOver = true;
+    this.#keepAlive.stop();
+    this.onEnd();
+  }
+  #ping() {
+    this.#sending = null;
+    this.#seal();
+    return this.sendOldest();
+  }
+  #seal() {
+    if (this.#sealed.length === 0)
+      [this.#sealed, this.#filling] = [this.#filling, this.#sealed];
+  }
+  #startSending() {
+    if (this.#sending === null) {
+      this.#sending = this.#keepAlive.track(this.#send());
+      this.#sending.catch(() => {});
+    }
+    return this.#sending;
+  }
+  async #send() {
+    const { calls, handle, closed: signal } = this.store;
+    do {
+      const batch = this.#writer !== 0n && this.#sealed.length > 0 ? this.#sealed : null;
+      const request = { handle, writer: this.#writer, first: BigInt(this.#stored) };
+      const records = batch && { records: batch.toWire() };
+      const response = await calls.call("spillAppend", { ...request, ...records }, { signal });
+      if (this.#writer === 0n)
+        this.#writer = writerOf(response);
+      this.#stored += batch?.length ?? 0;
+      batch?.clear();
+    } while (this.#sealed.length > 0);
+    this.#sending = null;
+  }
+  #missingRecordsError(cause) {
+    const problem = `the writer is closed, and its last ${this.unsent} records may be missing`;
+    const message = `spill store ${this.store.name}: ${problem}: ${cause.message}`;
+    return new HedgerowError(cause.code, message, { cause, lost: cause.lost });
+  }
+}
+function writerOf({ writer }) {
+  if (writer !== 0n)
+    return writer;
+  throw new HedgerowError("internal", "the node gave the writer no number: check the address");
+}
+
+// src/client/items/item-bytes.ts
+var SHORT_TEXT = 16 * 1024;
+var utf85 = new TextEncoder;
+var scratch = null;
+function itemBytesOf(what, item, maxBytes) {
+  const bytes = typeof item === "string" ? encode(item) : item;
+  if (!(bytes instanceof Uint8Array || isBytes(bytes)))
+    throw usageError(`${what} is ${kindOf(item)}: give a string or a Uint8Array`);
+  checkNotTransferred(what, bytes);
+  checkBytes(what, bytes, maxBytes);
+  return bytes;
+}
+function encode(text) {
+  if (text.length > SHORT_TEXT)
+    return utf85.encode(text);
+  scratch ??= new Uint8Array(3 * SHORT_TEXT);
+  return scratch.subarray(0, utf85.encodeInto(text, scratch).written);
+}
+
+// src/client/spill/remote-spill-writer.ts
+class RemoteSpillWriter {
+  #store;
+  #sender;
+  #maxRecordBytes;
+  #pacer;
+  #isWaiting = false;
+  constructor(store, sender, maxRecordBytes) {
+    this.#store = store;
+    this.#sender = sender;
+    this.#maxRecordBytes = maxRecordBytes;
+    this.#pacer = new ItemPacer(store.calls.clock);
+  }
+  append(record) {
+    this.#checkOpen();
+    if (this.#isWaiting)
+      throw pendingAppendError(this.#store.name);
+    return this.#tryAdd(record) ? this.#pacer.pass() : this.#addLater(record);
+  }
+  async appendAll(records) {
+    checkArguments("appendAll", { input: records });
+    if (Symbol.asyncIterator in records) {
+      for await (const record of records) {
+        const pending = this.append(record);
+        if (pending !== undefined)
+          await pending;
+      }
+      return;
+    }
+    for (const record of records) {
+      const pending = this.append(record);
+      if (pending !== undefined)
+        await pending;
+    }
+  }
+  async flush() {
+    this.#checkOpen();
+    await this.#sender.flush();
+  }
+  close() {
+    return this.#sender.close(closedWriterError(this.#store.name));
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  #checkOpen() {
+    const { refusal } = this.#sender;
+    if (refusal !== null)
+      throw refusal;
+  }
+  #tryAdd(record) {
+    return this.#sender.tryAdd(itemBytesOf("the record", record, this.#maxRecordBytes));
+  }
+  async #addLater(record) {
+    this.#isWaiting = true;
+    try {
+      do
+        await this.#sender.sendOldest();
+      while (!this.#tryAdd(record));
+    } finally {
+      this.#isWaiting = false;
+    }
+  }
+}
+function closedWriterError(name) {
+  const problem = `this writer of spill store ${name} is closed`;
+  return new HedgerowError("not_found", `${problem}: open another writer`);
+}
+function pendingAppendError(name) {
+  const problem = `spill store ${name}: the previous append is pending`;
+  return new HedgerowError("overloaded", `${problem}: await it, then append the next record`);
+}
+
+// src/client/spill/open-writers.ts
+var MISSING = "records of a spill store may be missing: close each writer, and await that";
+
+class OpenWriters {
+  logger;
+  #open = new Map;
+  #abandoned = new FinalizationRegistry((sender) => {
+    const store = this.#open.get(sender);
+    if (store !== undefined)
+      this.#close(sender, store, closedWriterError(store.name));
+  });
+  #refusal = null;
+  constructor(logger) {
+    this.logger = logger;
+  }
+  open(store, maxRecordBytes) {
+    if (this.#refusal !== null)
+      throw this.#refusal;
+    const sender = this.#addSender(store);
+    const writer = new RemoteSpillWriter(store, sender, maxRecordBytes);
+    this.#abandoned.register(writer, sender);
+    return writer;
+  }
+  async flush(store) {
+    await Promise.all(this.#sendersOf(store).map((sender) => sender.flush()));
+  }
+  drop(store, reason) {
+    for (const sender of this.#sendersOf(store))
+      sender.drop(reason);
+  }
+  async closeAll(reason) {
+    this.#refusal = reason;
+    await Promise.all([...this.#open].map(([sender, store]) => this.#close(sender, store, reason)));
+  }
+  dropAll(reason) {
+    for (const [sender, { name }] of this.#open) {
+      if (sender.unsent > 0)
+        this.logger.warn(MISSING, { store: name, records: sender.unsent });
+      sender.drop(reason);
+    }
+  }
+  #addSender(store) {
+    const sender = new RecordSender(store, () => this.#open.delete(sender));
+    this.#open.set(sender, store);
+    return sender;
+  }
+  #sendersOf(store) {
+    return [...this.#open].flatMap(([sender, its]) => its === store ? [sender] : []);
+  }
+  async #close(sender, store, reason) {
+    try {
+      await sender.close(reason);
+    } catch (error) {
+      if (store.calls.shutdown.aborted)
+        return;
+      this.logger.warn(MISSING, {
+        store: store.name,
+        records: sender.unsent,
+        ...errorFields(error)
+      });
+    }
+  }
+}
+
+// src/client/streams/condition.ts
+class Condition {
+  #waiters = null;
+  wait() {
+    this.#waiters ??= promiseWithResolvers();
+    return this.#waiters.promise;
+  }
+  notify = () => {
+    this.#waiters?.resolve();
+    this.#waiters = null;
+  };
+}
+
+// src/client/streams/outgoing-messages.ts
+class OutgoingMessages {
+  options;
+  #changed = new Condition;
+  #filling = new BatchBuilder;
+  #sequence = 0n;
+  #isWriting = false;
+  #isEndDue = false;
+  #isStopped = false;
+  #leaveInput = null;
+  constructor(options) {
+    this.options = options;
+  }
+  async sendAll(input) {
+    const pacer = new ItemPacer(this.options.link.calls.clock);
+    const isAsync = Symbol.asyncIterator in input;
+    const iterator = isAsync ? input[Symbol.asyncIterator]() : input[Symbol.iterator]();
+    let leaving;
+    const leave = () => {
+      leaving ??= Promise.resolve().then(() => iterator.return?.()).catch(() => {});
+    };
+    this.#leaveInput = leave;
+    try {
+      while (!this.#isStopped) {
+        const next = iterator.next();
+        const { done, value } = isAsync ? await next : next;
+        if (done) {
+          leaving ??= Promise.resolve();
+          return;
+        }
+        const pending = this.#tryAdd(value) ? pacer.pass() : this.#addLater(value);
+        if (pending !== undefined)
+          await pending;
+      }
+    } finally {
+      leave();
+      await leaving;
+    }
+  }
+  end() {
+    this.#isEndDue = true;
+    this.#startWriting();
+  }
+  async flush() {
+    while (this.#isWriting && !this.#isStopped)
+      await this.#changed.wait();
+    return !this.#isStopped;
+  }
+  stop() {
+    this.#isStopped = true;
+    this.#leaveInput?.();
+    this.#changed.notify();
+  }
+  #tryAdd(message) {
+    if (this.#isStopped)
+      return true;
+    const bytes = itemBytesOf(this.options.what, message, this.options.maxMessageBytes);
+    if (!this.#filling.fits(bytes.length))
+      return false;
+    this.#filling.add(bytes);
+    this.#startWriting();
+    return true;
+  }
+  async #addLater(message) {
+    this.options.onBlockedChange(true);
+    try {
+      do
+        await this.#changed.wait();
+      while (!this.#tryAdd(message));
+    } finally {
+      this.options.onBlockedChange(false);
+    }
+  }
+  #startWriting() {
+    if (!this.#isWriting && !this.#isStopped)
+      this.#writeAll().catch(this.options.onFailure);
+  }
+  async #writeAll() {
+    this.#isWriting = true;
+    let batch = new BatchBuilder;
+    while (!this.#isStopped && (this.#filling.length > 0 || this.#isEndDue)) {
+      [batch, this.#filling] = [this.#filling, batch];
+      this.#changed.notify();
+      await this.#write(batch);
+      batch.clear();
+    }
+    this.#isWriting = false;
+    this.#changed.notify();
+  }
+  async #write(batch) {
+    const { calls, id: stream, signal } = this.options.link;
+    const end = this.#isEndDue;
+    const request = { stream, sequence: ++this.#sequence, messages: batch.toWire(), end };
+    this.#isEndDue = false;
+    for (;; ) {
+      const { accepted, closed } = await calls.call("writeStream", request, { signal });
+      if (closed)
+        this.stop();
+      if (accepted || closed)
+        return;
+    }
+  }
+}
+
+// src/client/streams/stall-timer.ts
+var NEVER_READ_MS = 2000;
+var SLOW_READER_MS = 30000;
+
+class StallTimer {
+  clock;
+  onDeadlock;
+  #hasRead = false;
+  #since = 0;
+  #timer = null;
+  constructor(clock, onDeadlock) {
+    this.clock = clock;
+    this.onDeadlock = onDeadlock;
+  }
+  update(isStalled) {
+    if (!isStalled) {
+      this.#timer?.cancel();
+      this.#timer = null;
+    } else if (this.#timer === null) {
+      this.#since = this.clock.now();
+      this.#check();
+    }
+  }
+  noteRead() {
+    this.#hasRead = true;
+    if (this.#timer !== null)
+      this.#since = this.clock.now();
+  }
+  #check() {
+    const endsAt = this.#since + (this.#hasRead ? SLOW_READER_MS : NEVER_READ_MS);
+    const remainingMs = endsAt - this.clock.now();
+    if (remainingMs <= 0)
+      this.onDeadlock();
+    else
+      this.#timer = this.clock.schedule(remainingMs, () => this.#check());
+  }
+}
+
+// src/client/streams/unread-messages.ts
+var PART_BYTES = 64;
+
+class UnreadMessages {
+  maxBytes;
+  changed = new Condition;
+  #parts = new Set;
+  #bytes = 0;
+  #end = null;
+  constructor(maxBytes) {
+    this.maxBytes = maxBytes;
+  }
+  get isFull() {
+    return this.#bytes >= this.maxBytes;
+  }
+  get hasEnded() {
+    return this.#end !== null;
+  }
+  add(part) {
+    this.#parts.add(part);
+    this.#bytes += bytesOf2(part);
+    this.changed.notify();
+  }
+  end(end) {
+    this.#end ??= end;
+    this.changed.notify();
+  }
+  discard(end) {
+    this.#parts.clear();
+    this.#bytes = 0;
+    this.#end = end;
+    this.changed.notify();
+  }
+  async take() {
+    for (;; await this.changed.wait()) {
+      for (const part of this.#parts) {
+        this.#parts.delete(part);
+        this.#bytes -= bytesOf2(part);
+        this.changed.notify();
+        return part;
+      }
+      if (this.#end === "complete")
+        return null;
+      if (this.#end !== null)
+        throw this.#end.error;
+    }
+  }
+}
+function bytesOf2({ messages: { values, offsets } }) {
+  return values.length + offsets.byteLength + PART_BYTES;
+}
+
+// src/client/streams/stream-side.ts
+var MAX_UNREAD_BYTES = { sender: 16 * 1024 * 1024, handler: 1024 * 1024 };
+var KEPT_CODES = [
+  "not_supported",
+  "unauthenticated",
+  "forbidden",
+  "too_large",
+  "invalid_argument"
+];
+var ENDED = new HedgerowError("canceled", "the stream has ended");
+
+class StreamSide {
+  calls;
+  role;
+  what;
+  #over = new AbortController;
+  #unread;
+  #stall;
+  #outgoing = null;
+  #iterator = null;
+  #isSendBlocked = false;
+  #isOver = false;
+  constructor(calls, role, what) {
+    this.calls = calls;
+    this.role = role;
+    this.what = what;
+    this.#unread = new UnreadMessages(MAX_UNREAD_BYTES[role]);
+    this.#stall = new StallTimer(calls.clock, () => this.fail(unreadRepliesError(what)));
+  }
+  get signal() {
+    return this.#over.signal;
+  }
+  start(id, maxMessageBytes) {
+    const link = { calls: this.calls, id, signal: this.signal };
+    const onFailure = (error) => this.fail(this.#cutError(HedgerowError.from(error)));
+    this.#outgoing = new OutgoingMessages({
+      link,
+      what: this.role === "sender" ? "message" : "reply",
+      maxMessageBytes,
+      onFailure,
+      onBlockedChange: (isBlocked) => {
+        this.#isSendBlocked = isBlocked;
+        this.#checkStall();
+      }
+    });
+    this.#readAll(link).catch(onFailure);
+    return this.#outgoing;
+  }
+  read(itemsOf) {
+    const done = { done: true, value: undefined };
+    const iterator = new ItemIterator(this.calls.clock, {
+      next: async () => {
+        const part = await this.#unread.take();
+        if (part === null)
+          return done;
+        this.#checkStall();
+        const items = itemsOf(part);
+        const at = (i) => {
+          this.#stall.noteRead();
+          return items.at(i);
+        };
+        return { done: false, value: { length: items.length, at } };
+      },
+      return: async () => {
+        this.#unread.discard("complete");
+        if (this.role === "sender")
+          this.finish();
+        return done;
+      }
+    });
+    this.#iterator = iterator;
+    return iterator;
+  }
+  fail(error) {
+    if (this.#isOver)
+      return;
+    this.#isOver = true;
+    this.#unread.end({ error });
+    this.#stall.update(false);
+    this.#outgoing?.stop();
+    this.#over.abort(error);
+  }
+  abort(error) {
+    this.#unread.discard({ error });
+    this.#iterator?.skipBatch();
+    this.fail(error);
+  }
+  finish() {
+    this.fail(ENDED);
+  }
+  async #readAll({ calls, id: stream, signal }) {
+    for (let sequence = 1n;!this.#unread.hasEnded; ) {
+      if (this.#unread.isFull) {
+        const isKeepAliveDue = await this.#waitForReader();
+        if (isKeepAliveDue)
+          await calls.call("readStream", { stream, sequence: 0n }, { signal });
+        continue;
+      }
+      const response = await calls.call("readStream", { stream, sequence: sequence++ }, { signal });
+      if (this.#unread.hasEnded)
+        return;
+      for (const part of response.parts)
+        this.#unread.add(partOf(part));
+      this.#checkStall();
+      if (response.end)
+        this.#onEnd(response.failure);
+    }
+  }
+  async #waitForReader() {
+    const unread = this.#unread;
+    let isDue = false;
+    const onDue = () => {
+      isDue = true;
+      unread.changed.notify();
+    };
+    const timer = this.role === "sender" ? this.calls.clock.schedule(STREAM_WAIT_MS, onDue) : null;
+    while (unread.isFull && !unread.hasEnded && !isDue)
+      await unread.changed.wait();
+    timer?.cancel();
+    return unread.isFull && !unread.hasEnded;
+  }
+  #onEnd(failure) {
+    if (failure !== undefined) {
+      this.fail(failureFromWire(failure));
+      return;
+    }
+    this.#unread.end("complete");
+    if (this.role === "sender")
+      this.finish();
+  }
+  #checkStall() {
+    if (this.role === "sender" && !this.#isOver)
+      this.#stall.update(this.#isSendBlocked && this.#unread.isFull);
+  }
+  #cutError(cause) {
+    if (KEPT_CODES.includes(cause.code))
+      return cause;
+    const message = `${this.what}: the stream was cut (${cause.message}): check which messages took effect`;
+    return new HedgerowError("outcome_unknown", message, { cause });
+  }
+}
+function partOf({ node, messages, failure }) {
+  try {
+    return {
+      node,
+      messages: new BatchItems(messages),
+      failure: failure ? failureFromWire(failure) : null
+    };
+  } catch (cause) {
+    throw new HedgerowError("internal", "a response has invalid offsets", { cause });
+  }
+}
+function unreadRepliesError(what) {
+  const problem = `over ${MAX_UNREAD_BYTES.sender / 2 ** 20} MiB of replies are unread`;
+  return new HedgerowError("too_large", `${what}: ${problem}: read them while you send`);
+}
+
+// src/client/streams/client-streams.ts
+class ClientStreams {
+  calls;
+  inFlight;
+  #closing = new AbortController;
+  constructor(calls, inFlight) {
+    this.calls = calls;
+    this.inFlight = inFlight;
+  }
+  toLeader(input, options = {}) {
+    const opening = { metadata: { ...options.metadata } };
+    return this.#open("streamToLeader", opening, input, options).read(({ messages }) => messages);
+  }
+  toAll(input, options = {}) {
+    const { metadata, skipSelf = false, onlySendTo } = options;
+    if (onlySendTo?.length === 0)
+      return noReplies();
+    const members = { skipSelf, onlySendTo: [...onlySendTo ?? []] };
+    const opening = { metadata: { ...metadata }, members };
+    return this.#open("streamBroadcast", opening, input, options).read(repliesOf);
+  }
+  cancelAll(reason) {
+    this.#closing.abort(reason);
+  }
+  #open(what, opening, input, options) {
+    const side = new StreamSide(this.calls, "sender", what);
+    const lifetime = new Operation(this.calls.clock, what, options, Infinity, this.#closing.signal);
+    onAbort(side.signal, () => lifetime[disposeSymbol]());
+    this.#send(side, lifetime, opening, input).catch((error) => side.fail(error));
+    return side;
+  }
+  async #send(side, lifetime, opening, input) {
+    const { signal } = side;
+    let isOpen = false;
+    lifetime.onEnd((reason) => side.fail(isOpen ? interruptedError(lifetime.what, reason) : reason));
+    const { stream, maxMessageBytes } = await this.calls.call("openStream", opening, { signal });
+    if (signal.aborted)
+      return this.#free(stream);
+    isOpen = true;
+    onAbort(signal, () => this.#free(stream));
+    const outgoing = side.start(stream, maxMessageBytes);
+    await outgoing.sendAll(input);
+    outgoing.end();
+  }
+  #free(stream) {
+    const closing = this.inFlight.run(() => this.calls.call("closeStream", { stream }));
+    closing.catch(() => {});
+  }
+}
+function repliesOf({ node, messages, failure }) {
+  return {
+    length: messages.length + (failure === null ? 0 : 1),
+    at: (i) => failure !== null && i === messages.length ? { node, error: failure } : { node, data: messages.at(i) }
+  };
+}
+async function* noReplies() {}
+
 // src/client/transport/feed/client-feed.ts
 import { create as create12 } from "@bufbuild/protobuf";
 
 // src/client/transport/stream-freshness.ts
-import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs7 } from "@bufbuild/protobuf/wkt";
 
 // src/concurrency/callback-queue.ts
 class CallbackQueue {
@@ -7346,7 +8590,7 @@ class StreamFreshness {
     const now = this.clock.now();
     if (elapsed === undefined)
       return now + UNTIMED_MS;
-    const elapsedMs = durationMs6(elapsed);
+    const elapsedMs = durationMs7(elapsed);
     const last = this.#last;
     const sinceMs = last === null ? Infinity : elapsedMs - last.elapsedMs;
     const latest = sinceMs > MAX_BASELINE_AGE_MS ? now - this.backlogMs : now;
@@ -8145,8 +9389,47 @@ function fullQueueError() {
   return new HedgerowError("overloaded", `${problem}: await earlier calls, or publish less`);
 }
 
+// src/client/transport/transfer-calls.ts
+var RECORDS_TIMEOUT_MS = 30000;
+var CLOSE_STREAM_TIMEOUT_MS = 2000;
+var TIMEOUTS = {
+  spillOpen: (ms) => ms,
+  spillFind: (ms) => ms,
+  spillAppend: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
+  spillFetch: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
+  spillFree: (ms) => ms,
+  openStream: (ms) => ms,
+  writeStream: (ms) => ms + STREAM_WAIT_MS,
+  readStream: (ms) => ms + STREAM_WAIT_MS,
+  closeStream: (ms) => Math.min(ms, CLOSE_STREAM_TIMEOUT_MS)
+};
+function transferCallsOf(calls, clientTimeoutMs, shutdown) {
+  const { clock } = calls.runtime;
+  return {
+    clock,
+    shutdown,
+    async call(name, request, options) {
+      if (shutdown.aborted)
+        return await rejectAfterTurn(clock, shutdown.reason);
+      const method = HedgerowService.method[name];
+      const timeoutMs = TIMEOUTS[name](clientTimeoutMs);
+      try {
+        return await calls.unary(method, request, { timeoutMs, ...options });
+      } catch (error) {
+        const isUnknown = HedgerowError.is(error) && error.cause instanceof UnknownMethod;
+        throw isUnknown ? olderNodeError(name, error) : withFix(error);
+      }
+    }
+  };
+}
+function olderNodeError(name, cause) {
+  const feature = name.startsWith("spill") ? "spill stores" : "streams";
+  const problem = `the node is older than 0.7.0, and lacks the calls for a client's ${feature}`;
+  return new HedgerowError("not_supported", `${problem}: update the node`, { cause });
+}
+
 // src/client/cluster/client-messages.ts
-var utf85 = new TextEncoder;
+var utf86 = new TextEncoder;
 
 class ClientMessages {
   options;
@@ -8154,30 +9437,37 @@ class ClientMessages {
     this.options = options;
   }
   async send(data, options) {
-    return (await this.options.client.send({ data: bytesOf2(data) }, callOf(options))).data;
+    return (await this.options.client.send({ data: bytesOf3(data) }, callOf(options))).data;
   }
   async sendToOwner(key, data, options) {
-    const request = { key, data: bytesOf2(data), callers: this.options.callers() };
+    const request = { key, data: bytesOf3(data), callers: this.options.callers() };
     return (await this.options.client.sendToOwner(request, callOf(options))).data;
   }
-  async broadcast(data, options = {}) {
-    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.options.timeoutMs } = options;
+  async broadcast(data, options) {
     const replies = [];
-    if (onlySendTo?.length === 0)
-      return replies;
-    const request = { data: bytesOf2(data), skipSelf, onlySendTo: [...onlySendTo ?? []] };
-    const call = callOf({ signal, timeoutMs });
-    try {
-      for await (const reply of this.options.client.broadcast(request, call))
-        replies.push(replyFromWire(reply));
-    } catch (error) {
-      throw replies.length > 0 ? interruptedError("broadcast", HedgerowError.from(error)) : error;
-    }
+    for await (const reply of this.broadcastStream(data, options))
+      replies.push(reply);
     return replies;
   }
+  async* broadcastStream(data, options = {}) {
+    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.options.timeoutMs } = options;
+    if (onlySendTo?.length === 0)
+      return;
+    const request = { data: bytesOf3(data), skipSelf, onlySendTo: [...onlySendTo ?? []] };
+    const call = callOf({ signal, timeoutMs });
+    let hasReply = false;
+    try {
+      for await (const reply of this.options.client.broadcast(request, call)) {
+        hasReply = true;
+        yield replyFromWire(reply);
+      }
+    } catch (error) {
+      throw hasReply ? interruptedError("broadcast", HedgerowError.from(error)) : error;
+    }
+  }
 }
-function bytesOf2(data) {
-  return typeof data === "string" ? utf85.encode(data) : data;
+function bytesOf3(data) {
+  return typeof data === "string" ? utf86.encode(data) : data;
 }
 
 // src/client/cluster/client-schedule-admin.ts
@@ -8498,7 +9788,7 @@ function numberOf(text) {
 }
 
 // src/client/cluster/schedule-loop.ts
-import { durationFromMs as durationFromMs4 } from "@bufbuild/protobuf/wkt";
+import { durationFromMs as durationFromMs5 } from "@bufbuild/protobuf/wkt";
 var POLL_TIMEOUT_MS = 25000;
 var CALL_TIMEOUT_MS = 1e4;
 var RETRY_MS3 = 1000;
@@ -8558,7 +9848,7 @@ class ScheduleLoop {
     try {
       const { clock, random, client, holding, signal, rules, cron, timeZone, worker, onOverruled } = this.options;
       const { name, attempts, retries, catchUp } = rules;
-      const timeout = rules.timeoutMs === null ? undefined : durationFromMs4(rules.timeoutMs);
+      const timeout = rules.timeoutMs === null ? undefined : durationFromMs5(rules.timeoutMs);
       const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
       const waitId = random.id();
       const request = { ...schedule, ...waiting, worker, waitId, declared: this.#declared };
@@ -8743,7 +10033,7 @@ class ClientTopics {
     this.options.logger.warn(message, errorFields(refusal));
   }
 }
-var DONE = { done: true, value: undefined };
+var DONE2 = { done: true, value: undefined };
 var NO_DATA = [];
 
 class ClientSubscription {
@@ -8789,11 +10079,11 @@ class ClientSubscription {
       this.#reading ??= this.#read();
       await this.#reading;
     }
-    return DONE;
+    return DONE2;
   }
   async return() {
     this.#end();
-    return DONE;
+    return DONE2;
   }
   async close() {
     this.#end();
@@ -8965,7 +10255,7 @@ function mirrorOutageError(cause) {
 
 // src/client/cluster/remote-parts.ts
 var GRACE_MS = 250;
-function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...options }, platform, { shutdown, isClosing, attached }) {
+function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...options }, platform, { shutdown, inFlight, isClosing, attached }) {
   const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
   const runtime = leaseRuntime();
   const { clock, random } = runtime;
@@ -9029,6 +10319,8 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     worker,
     processZone
   });
+  const transfers = transferCallsOf(calls, timeoutMs, shutdown);
+  const spillWriters = new OpenWriters(logger);
   return {
     runtime,
     logger,
@@ -9044,6 +10336,10 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
       reportingClient: (onRetry) => clientWith({ onRetry })
     }),
     messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
+    transfers,
+    streams: new ClientStreams(transfers, inFlight),
+    spills: new ClientSpills({ calls: transfers, writers: spillWriters, inFlight }),
+    spillWriters,
     publisher: new TopicPublisher({ runtime, calls, timeoutMs, authorization }),
     topics: new ClientTopics({ clock, logger, calls, timeoutMs }),
     claims,
@@ -9080,6 +10376,7 @@ class RemoteCluster {
     const shutdown = this.#shutdown.signal;
     this.parts = createRemoteParts(options, platform, {
       shutdown,
+      inFlight: this.#inFlight,
       isClosing: () => this.#state !== "open",
       attached: () => this.attached
     });
@@ -9142,6 +10439,25 @@ class RemoteCluster {
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     return this.parts.messages.broadcast(data, options);
+  });
+  broadcastStream = (data, options) => withLeaveSignal((left) => this.#broadcastReplies(left, data, options));
+  streamToLeader = (input, options) => {
+    this.#checkNotClosed();
+    checkArguments("streamToLeader", { input }, options, OPTIONS_OF.streamToLeader);
+    return this.parts.streams.toLeader(input, options);
+  };
+  streamBroadcast = (input, options) => {
+    this.#checkNotClosed();
+    checkArguments("streamBroadcast", { input }, options, OPTIONS_OF.streamBroadcast);
+    return this.parts.streams.toAll(input, options);
+  };
+  spill = (name, limits) => this.call(() => {
+    checkClientSpill(name, limits);
+    return this.parts.spills.open(name, limits);
+  });
+  findSpill = (name, options) => this.call(() => {
+    checkArguments("findSpill", { name }, options, OPTIONS_OF.call);
+    return this.parts.spills.find(name, options);
   });
   publish = (topic, data, options) => this.call(() => this.parts.publisher.publish(topic, checkPublish(topic, data, options), options));
   subscribe = (topic, options) => this.call(() => {
@@ -9207,7 +10523,7 @@ class RemoteCluster {
     return this.close();
   }
   async #close() {
-    const { runtime, tasks, schedules, claims, http } = this.parts;
+    const { runtime, tasks, schedules, claims, streams, spillWriters, http } = this.parts;
     const reason = closedError();
     this.#state = "closing";
     if (this.attached !== null)
@@ -9216,10 +10532,24 @@ class RemoteCluster {
     await schedules.stop(reason);
     await claims.endWork(reason);
     this.#state = "closed";
+    streams.cancelAll(reason);
+    this.#inFlight.run(() => spillWriters.closeAll(reason));
     await claims.releaseAll(reason);
     await this.#inFlight.drained(runtime.clock, DRAIN_MS);
+    spillWriters.dropAll(reason);
     this.#shutdown.abort(reason);
     http?.close();
+  }
+  async* #broadcastReplies(left, data, options) {
+    if (this.#state === "closed")
+      await rejectAfterTurn(this.parts.runtime.clock, closedError());
+    checkArguments("broadcastStream", { data }, options, OPTIONS_OF.broadcast);
+    const open = (signal) => this.parts.messages.broadcastStream(data, { ...options, signal });
+    try {
+      yield* this.#inFlight.runAll(() => untilLeft(left, options?.signal, open));
+    } catch (error) {
+      throw withFix(error);
+    }
   }
   #removal(method) {
     const remove = (target, options) => this.call(() => {
@@ -9227,6 +10557,10 @@ class RemoteCluster {
       return typeof target === "string" ? this.parts.keys.remove(method, target, options) : this.parts.keys.removePrefix(method, target.prefix, options);
     });
     return remove;
+  }
+  #checkNotClosed() {
+    if (this.#state === "closed")
+      throw closedError();
   }
   checkOpen() {
     if (this.#state !== "open")
@@ -9551,12 +10885,11 @@ class AttachLoop {
     }
   }
   async #attach() {
-    const { calls, process: process2, steps, logger, closing: signal } = this.options;
+    const { calls, process: process2, steps, handlesStreams, logger, closing: signal } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
-    if (steps === undefined)
-      return await calls.attach({ process: process2 }, call);
-    const node = await calls.attach({ process: process2, stateHandlers: stateHandlersOf(steps) }, call);
-    const problem = ignoredOptionOf(node, steps);
+    const states = steps && { stateHandlers: stateHandlersOf(steps) };
+    const node = await calls.attach({ process: process2, ...states }, call);
+    const problem = ignoredOptionOf(node, steps, handlesStreams);
     if (problem === null)
       return node;
     await calls.detach({ attachment: node.attachment }, call).catch((error) => {
@@ -9573,7 +10906,11 @@ class AttachLoop {
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 }
-function ignoredOptionOf(node, steps) {
+function ignoredOptionOf(node, steps, handlesStreams) {
+  if (handlesStreams && node.relaysStreams !== true)
+    return "the node is older than 0.7.0, and relays no streams";
+  if (steps === undefined)
+    return null;
   if (node.runsSteps !== true)
     return "the node is older than 0.6.0, and runs no keyStates";
   if (node.checksStateVersions === true)
@@ -9612,7 +10949,7 @@ function withOlderReleaseFix(error) {
 }
 
 // src/client/attach/grant-table.ts
-import { durationMs as durationMs7 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs8 } from "@bufbuild/protobuf/wkt";
 
 // src/client/attach/client-grant.ts
 var LEADERSHIP = -1;
@@ -9800,7 +11137,7 @@ function tokensOf(grants) {
   return grants?.leaderToken ? tokens.set(LEADERSHIP, grants.leaderToken) : tokens;
 }
 function leaseMsOf(duration) {
-  return duration === undefined ? 0 : durationMs7(duration);
+  return duration === undefined ? 0 : durationMs8(duration);
 }
 
 // src/client/attach/attachment-renewer.ts
@@ -10105,13 +11442,19 @@ class ClientAttachment {
     let __stack = [];
     try {
       const { runtime, handle } = this.options;
-      const { number, kind, shard, token, timeoutMs } = delivery;
+      const { number, kind, shard, token } = delivery;
+      const timeoutMs = delivery.stream === undefined ? delivery.timeoutMs : Infinity;
       const held = this.grants.held(kind === 3 /* KEY */ ? shard : LEADERSHIP);
       const grant = held?.token === token ? held : null;
       const operation = __using(__stack, new Operation(runtime.clock, "handler", {}, timeoutMs, grant?.signal), 0);
       this.#received = number;
       this.#open.set(number, operation);
-      const result = await handle({ delivery, grant, operation });
+      const result = await handle({
+        delivery,
+        grant,
+        operation,
+        maxReplyBytes: this.node.maxMessageBytes
+      });
       this.#open.delete(number);
       this.#results.add({ number, ...result });
     } catch (_catch) {
@@ -10224,7 +11567,9 @@ var MAX_FAILURE_CHARACTERS = 500;
 var HANDLER_NAMES = {
   [1 /* SEND */]: "onSend",
   [2 /* BROADCAST */]: "onBroadcast",
-  [3 /* KEY */]: "onKey"
+  [3 /* KEY */]: "onKey",
+  [4 /* STREAM */]: "onStream",
+  [5 /* STREAM_BROADCAST */]: "onStreamBroadcast"
 };
 var REFUSED = { result: { case: "refused", value: true } };
 
@@ -10251,10 +11596,10 @@ class DeliveryRunner {
     this.#isStopped = true;
     return this.#handling.count === 0 ? null : this.#handling.drained(clock, boundMs);
   }
-  async run(open, maxReplyBytes) {
+  async run(open) {
     let __stack = [];
     try {
-      const { delivery, grant, operation } = open;
+      const { delivery, grant, operation, maxReplyBytes } = open;
       const { kind, key, callers, step } = delivery;
       const run = { callers, hasEnded: false };
       const handle = this.#handlerOf(open, run);
@@ -10274,10 +11619,11 @@ class DeliveryRunner {
         if (returned === REFUSED)
           return REFUSED;
         if (step !== undefined)
-          return stepResult(open, returned, maxReplyBytes);
+          return stepResult(open, returned);
         return replyResult(replyBytesOf(returned), maxReplyBytes);
       } catch (error) {
-        if (isRejected(error) && kind !== 2 /* BROADCAST */)
+        const mayReject = kind === 1 /* SEND */ || kind === 3 /* KEY */;
+        if (mayReject && isRejected(error))
           return rejectionResult(error);
         this.#logFailure(open, error);
         return failureResult(error);
@@ -10292,8 +11638,9 @@ class DeliveryRunner {
       __callDispose(__stack, _err, _hasErr);
     }
   }
-  #handlerOf({ delivery, grant, operation }, run) {
-    const { onSend, onBroadcast, onKey, steps } = this.handlers;
+  #handlerOf(open, run) {
+    const { delivery, grant, operation } = open;
+    const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, steps } = this.handlers;
     const { kind, data, key, id, attempt, from, step } = delivery;
     const signal = () => run.hasEnded && grant !== null && operation.ended === null ? grant.signal : checkOnRead(operation.signal, () => grant?.signal.aborted);
     const facts = () => ({ timeoutMs: operation.remainingMs(), id, attempt, from });
@@ -10305,12 +11652,15 @@ class DeliveryRunner {
     });
     if (kind === 2 /* BROADCAST */)
       return onBroadcast && (() => onBroadcast(data, context()));
+    if (kind === 5 /* STREAM_BROADCAST */)
+      return onStreamBroadcast && (() => onStreamBroadcast(open));
     if (grant === null)
       return;
-    if (kind === 1 /* SEND */) {
-      const fence = { name: grant.name, token: grant.token };
-      return onSend && (() => onSend(data, Object.assign(context(), fence)));
-    }
+    const fence = () => ({ name: grant.name, token: grant.token });
+    if (kind === 1 /* SEND */)
+      return onSend && (() => onSend(data, Object.assign(context(), fence())));
+    if (kind === 4 /* STREAM */)
+      return onStream && (() => onStream(open, fence()));
     if (kind !== 3 /* KEY */)
       return;
     const keyContext = () => Object.assign(grant.ownedKey(key, signal), facts());
@@ -10348,7 +11698,7 @@ function stepRequestOf({ prefix, state, isAlarm, alarmTime, timeMs }, data) {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
   return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt, timeMs };
 }
-function stepResult({ grant, operation }, { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }, maxReplyBytes) {
+function stepResult({ grant, operation, maxReplyBytes }, { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }) {
   const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
   if (reason !== null)
     return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
@@ -10496,21 +11846,23 @@ class OfferedRoles {
     this.handlers = handlers;
     this.logger = logger;
     this.onChange = onChange;
-    const { onSend, onKey, steps } = handlers;
-    this.#users = { leads: onSend ? 1 : 0, owns: onKey || steps ? 1 : 0 };
+    const { onKey, steps } = handlers;
+    this.#users = { leads: leaderHandlersOf(handlers), owns: onKey || steps ? 1 : 0 };
   }
   offerTo(node) {
-    const { onSend, onBroadcast, onKey } = this.handlers;
+    const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey } = this.handlers;
     const offers = (role) => !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
     const [leads, owns] = [offers("leads"), offers("owns")];
-    const leaderTasks = this.#users.leads - (onSend ? 1 : 0);
+    const leaderTasks = this.#users.leads - leaderHandlersOf(this.handlers);
     return {
       leads,
       handlesSend: leads && onSend !== undefined,
       owns,
       handlesKey: owns && onKey !== undefined,
       ...leads && leaderTasks > 0 && { hasLeaderTask: true },
-      handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined
+      handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined,
+      ...leads && onStream && { handlesStream: true },
+      ...!this.#isWithdrawn && onStreamBroadcast && { handlesStreamBroadcast: true }
     };
   }
   unsupportedError(node) {
@@ -10544,6 +11896,9 @@ class OfferedRoles {
 }
 function roleError(what, node, role) {
   return supports(node, role) ? null : unsupportedRoleError(what, role);
+}
+function leaderHandlersOf({ onSend, onStream }) {
+  return (onSend ? 1 : 0) + (onStream ? 1 : 0);
 }
 function supports({ leaderLock, shards }, role) {
   return role === "leads" ? leaderLock !== "" : shards > 0;
@@ -10654,6 +12009,7 @@ class AttachedMember {
       calls,
       process: process2,
       steps: handlers.steps,
+      handlesStreams: (handlers.onStream ?? handlers.onStreamBroadcast) !== undefined,
       closing: this.#closing.signal,
       serve: (node) => this.#serve(node)
     });
@@ -10762,7 +12118,7 @@ class AttachedMember {
         ...this.#taskFailures,
         leaderKeepsFailing: this.#tasks.leaderKeepsFailing
       }),
-      handle: (open) => this.#deliveries.run(open, node.maxMessageBytes),
+      handle: (open) => this.#deliveries.run(open),
       onGained: (grants) => {
         this.#tasks.begin(grants);
         this.#notifyOwned(grants, []);
@@ -10840,6 +12196,35 @@ function attachmentCallsOf(repeating, shortcut) {
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
+}
+
+// src/client/attach/serve-stream.ts
+async function serveStream(calls, { delivery: { stream, from }, grant, operation, maxReplyBytes }, handler) {
+  const { id = "", metadata = {} } = stream ?? {};
+  const side = new StreamSide(calls, "handler", "the handler's stream");
+  const signal = checkOnRead(side.signal, () => grant?.signal.aborted);
+  const context = { id: metadata.id ?? "", metadata, from, signal };
+  const messages = side.read((part) => part.messages);
+  const outgoing = side.start(id, maxReplyBytes);
+  operation.onEnd((reason) => side.abort(reason));
+  const flush = async () => {
+    if (!await outgoing.flush())
+      operation.cancel(signal.aborted ? signal.reason : closedError2());
+    side.finish();
+  };
+  try {
+    const replies = await handler(messages, context);
+    if (replies !== undefined && replies !== null) {
+      checkArguments("the handler's result", { input: replies });
+      await outgoing.sendAll(replies);
+    }
+  } finally {
+    await flush();
+  }
+  operation.check();
+}
+function closedError2() {
+  return new HedgerowError("canceled", "the sender takes no more replies");
 }
 
 // src/client/attach/attached-cluster.ts
@@ -10933,8 +12318,8 @@ class AttachedCluster extends RemoteCluster {
     })
   };
 }
-function handlersWithNode(handlers, node, { runtime: { clock }, logger }) {
-  const { onSend, onBroadcast, onKey, onGap } = handlers;
+function handlersWithNode(handlers, node, { runtime: { clock }, logger, transfers }) {
+  const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, onGap } = handlers;
   const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
     node: () => node,
     clock,
@@ -10943,6 +12328,8 @@ function handlersWithNode(handlers, node, { runtime: { clock }, logger }) {
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
+    onStream: onStream && ((open, fence) => serveStream(transfers, open, (messages, context) => onStream(messages, addNode({ ...context, ...fence }, node)))),
+    onStreamBroadcast: onStreamBroadcast && ((open) => serveStream(transfers, open, (messages, context) => onStreamBroadcast(messages, addNode(context, node)))),
     onKey: onKey && ((data, context) => onKey(data, addNode(context, node))),
     steps: steps.prefixes.length > 0 ? steps : undefined,
     onGap

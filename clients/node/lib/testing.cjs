@@ -225,6 +225,7 @@ var KINDS = {
     "{ name, token } of a held lock, two strings; permits and broadcasts have no fence",
     (given) => isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token"))
   ],
+  from: NUMBER,
   fromId: TEXT,
   graceMs: MILLISECONDS,
   id: TEXT,

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" />
-import { ClusterMember, Bytes, KeyState, ClusterClient, RunInfo } from './client.js';
+import { ClusterMember, Bytes, KeyState, ConnectedClient, RunInfo } from './client.js';
 
 /** The part of an actor that its callers need. */
 interface CallableActor<State extends object = object, Methods = unknown> {
@@ -136,7 +136,7 @@ interface TestNode extends AsyncDisposable {
     /** URL of the node, for `connect` and `attach`. */
     readonly address: string;
     /** A client of the node. `stop` closes it. */
-    readonly client: ClusterClient;
+    readonly client: ConnectedClient;
     /**
      * Takes a lock from its holder. Writes with its fence fail at once, and the holder notices the loss within an eighth
      * of its lease. Throws `not_found` if the lock is not held.

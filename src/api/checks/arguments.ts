@@ -41,6 +41,7 @@ const KINDS = {
     (given) =>
       isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token")),
   ],
+  from: NUMBER,
   fromId: TEXT,
   graceMs: MILLISECONDS,
   id: TEXT,

@@ -25,6 +25,7 @@ export interface AttachLoopOptions {
   readonly process: string;
   /** The handlers of states; undefined if the process has none. */
   readonly steps: MemberSteps | undefined;
+  readonly handlesStreams: boolean;
   /** Aborts when the process begins to close, and ends the loop. */
   readonly closing: AbortSignal;
   /** Runs an attachment. Resolves when it has ended, and its grants are no longer in use. */
@@ -113,13 +114,13 @@ export class AttachLoop {
     }
   }
 
-  /** Refuses a node that has ignored the handlers of states, before any renewal could offer it a role. */
+  /** Refuses a node that has ignored the handlers of states or lacks streams, before any renewal could offer it a role. */
   async #attach(): Promise<AttachResponse> {
-    const { calls, process, steps, logger, closing: signal } = this.options;
+    const { calls, process, steps, handlesStreams, logger, closing: signal } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
-    if (steps === undefined) return await calls.attach({ process }, call);
-    const node = await calls.attach({ process, stateHandlers: stateHandlersOf(steps) }, call);
-    const problem = ignoredOptionOf(node, steps);
+    const states = steps && { stateHandlers: stateHandlersOf(steps) };
+    const node = await calls.attach({ process, ...states }, call);
+    const problem = ignoredOptionOf(node, steps, handlesStreams);
     if (problem === null) return node;
     await calls.detach({ attachment: node.attachment }, call).catch((error: unknown) => {
       logger.debug("an unused attachment is left to expire", errorFields(error));
@@ -141,8 +142,15 @@ export class AttachLoop {
   }
 }
 
-/** Says which part of `keyStates` an older node has ignored; null if none. */
-function ignoredOptionOf(node: AttachResponse, steps: MemberSteps): string | null {
+/** Says which option an older node would ignore; null if none. */
+function ignoredOptionOf(
+  node: AttachResponse,
+  steps: MemberSteps | undefined,
+  handlesStreams: boolean,
+): string | null {
+  if (handlesStreams && node.relaysStreams !== true)
+    return "the node is older than 0.7.0, and relays no streams";
+  if (steps === undefined) return null;
   if (node.runsSteps !== true) return "the node is older than 0.6.0, and runs no keyStates";
   if (node.checksStateVersions === true) return null;
   if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))

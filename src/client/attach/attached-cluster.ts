@@ -1,4 +1,9 @@
-import type { AttachedNode, AttachedSharder, AttachHandlers } from "../../api/attached-node.ts";
+import type {
+  AttachedClient,
+  AttachedNode,
+  AttachedSharder,
+  AttachHandlers,
+} from "../../api/attached-node.ts";
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";
@@ -15,9 +20,10 @@ import type { Platform } from "../connect-options.ts";
 import { AttachedMember } from "./attached-member.ts";
 import { attachmentCallsOf } from "./attachment-calls.ts";
 import type { MemberHandlers } from "./delivery-runner.ts";
+import { serveStream } from "./serve-stream.ts";
 
 /** A `RemoteCluster` with an `AttachedMember`. It checks arguments as a node does. Its methods are bound. */
-export class AttachedCluster extends RemoteCluster implements AttachedNode {
+export class AttachedCluster extends RemoteCluster implements AttachedClient {
   protected override readonly attached: AttachedMember;
 
   /** Implements `attach`. */
@@ -131,10 +137,10 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
 /** Gives the context of each handler its `node`. */
 function handlersWithNode(
   handlers: AttachHandlers,
-  node: AttachedNode,
-  { runtime: { clock }, logger }: RemoteParts,
+  node: AttachedClient,
+  { runtime: { clock }, logger, transfers }: RemoteParts,
 ): MemberHandlers {
-  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, onGap } = handlers;
   const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
     node: () => node,
     clock,
@@ -143,6 +149,18 @@ function handlersWithNode(
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
+    onStream:
+      onStream &&
+      ((open, fence) =>
+        serveStream(transfers, open, (messages, context) =>
+          onStream(messages, addNode({ ...context, ...fence }, node)),
+        )),
+    onStreamBroadcast:
+      onStreamBroadcast &&
+      ((open) =>
+        serveStream(transfers, open, (messages, context) =>
+          onStreamBroadcast(messages, addNode(context, node)),
+        )),
     onKey: onKey && ((data, context) => onKey(data, addNode(context, node))),
     steps: steps.prefixes.length > 0 ? steps : undefined,
     onGap,

@@ -94,6 +94,7 @@ export class AttachedMember {
       calls,
       process,
       steps: handlers.steps,
+      handlesStreams: (handlers.onStream ?? handlers.onStreamBroadcast) !== undefined,
       closing: this.#closing.signal,
       serve: (node) => this.#serve(node),
     });
@@ -231,7 +232,7 @@ export class AttachedMember {
         ...this.#taskFailures,
         leaderKeepsFailing: this.#tasks.leaderKeepsFailing,
       }),
-      handle: (open) => this.#deliveries.run(open, node.maxMessageBytes),
+      handle: (open) => this.#deliveries.run(open),
       onGained: (grants) => {
         this.#tasks.begin(grants);
         this.#notifyOwned(grants, []);

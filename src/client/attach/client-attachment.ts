@@ -187,13 +187,19 @@ export class ClientAttachment {
 
   async #deliver(delivery: Delivery): Promise<void> {
     const { runtime, handle } = this.options;
-    const { number, kind, shard, token, timeoutMs } = delivery;
+    const { number, kind, shard, token } = delivery;
+    const timeoutMs = delivery.stream === undefined ? delivery.timeoutMs : Infinity;
     const held = this.grants.held(kind === DeliveryKind.KEY ? shard : LEADERSHIP);
     const grant = held?.token === token ? held : null;
     using operation = new Operation(runtime.clock, "handler", {}, timeoutMs, grant?.signal);
     this.#received = number;
     this.#open.set(number, operation);
-    const result = await handle({ delivery, grant, operation });
+    const result = await handle({
+      delivery,
+      grant,
+      operation,
+      maxReplyBytes: this.node.maxMessageBytes,
+    });
     this.#open.delete(number);
     this.#results.add({ number, ...result });
   }

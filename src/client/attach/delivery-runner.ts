@@ -36,6 +36,10 @@ export type MemberSteps = Pick<
 export interface MemberHandlers {
   readonly onSend?: Handler<MessageContext & LeaderTerm> | undefined;
   readonly onBroadcast?: Handler<MessageContext> | undefined;
+  /** Each of these two resolves when its handler has ended, and the node has all replies. */
+  readonly onStream?:
+    ((open: OpenDelivery, fence: Omit<LeaderTerm, "signal">) => Promise<void>) | undefined;
+  readonly onStreamBroadcast?: ((open: OpenDelivery) => Promise<void>) | undefined;
   readonly onKey?: Handler<MessageContext & OwnedKey> | undefined;
   readonly steps?: MemberSteps | undefined;
   readonly onGap?: (() => unknown) | undefined;
@@ -48,6 +52,7 @@ export interface OpenDelivery {
   readonly grant: ClientGrant | null;
   /** Ends at the delivery's timeout or cancellation, and with its grant or attachment. */
   readonly operation: Operation;
+  readonly maxReplyBytes: number;
 }
 
 interface HandlerRun {
@@ -59,6 +64,8 @@ const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
   [DeliveryKind.SEND]: "onSend",
   [DeliveryKind.BROADCAST]: "onBroadcast",
   [DeliveryKind.KEY]: "onKey",
+  [DeliveryKind.STREAM]: "onStream",
+  [DeliveryKind.STREAM_BROADCAST]: "onStreamBroadcast",
 };
 
 const REFUSED: HandlerResult = { result: { case: "refused", value: true } };
@@ -97,8 +104,8 @@ export class DeliveryRunner {
   }
 
   /** Resolves when the delivery's handler has ended. Never rejects. */
-  async run(open: OpenDelivery, maxReplyBytes: number): Promise<HandlerResult> {
-    const { delivery, grant, operation } = open;
+  async run(open: OpenDelivery): Promise<HandlerResult> {
+    const { delivery, grant, operation, maxReplyBytes } = open;
     const { kind, key, callers, step } = delivery;
     const run: HandlerRun = { callers, hasEnded: false };
     const handle = this.#handlerOf(open, run);
@@ -115,10 +122,11 @@ export class DeliveryRunner {
         return callers === "" ? begin() : this.#running.run(run, begin);
       });
       if (returned === REFUSED) return REFUSED;
-      if (step !== undefined) return stepResult(open, returned as StepOutcome, maxReplyBytes);
+      if (step !== undefined) return stepResult(open, returned as StepOutcome);
       return replyResult(replyBytesOf(returned), maxReplyBytes);
     } catch (error) {
-      if (isRejected(error) && kind !== DeliveryKind.BROADCAST) return rejectionResult(error);
+      const mayReject = kind === DeliveryKind.SEND || kind === DeliveryKind.KEY;
+      if (mayReject && isRejected(error)) return rejectionResult(error);
       this.#logFailure(open, error);
       return failureResult(error);
     } finally {
@@ -128,11 +136,9 @@ export class DeliveryRunner {
   }
 
   /** The call of the delivery's handler; undefined if the process lacks the handler or the grant. */
-  #handlerOf(
-    { delivery, grant, operation }: OpenDelivery,
-    run: HandlerRun,
-  ): (() => unknown) | undefined {
-    const { onSend, onBroadcast, onKey, steps } = this.handlers;
+  #handlerOf(open: OpenDelivery, run: HandlerRun): (() => unknown) | undefined {
+    const { delivery, grant, operation } = open;
+    const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, steps } = this.handlers;
     const { kind, data, key, id, attempt, from, step } = delivery;
     // Created at first use, since most handlers never read it. A context that outlives its handler follows the grant,
     // unless its message was canceled.
@@ -148,11 +154,13 @@ export class DeliveryRunner {
       },
     });
     if (kind === DeliveryKind.BROADCAST) return onBroadcast && (() => onBroadcast(data, context()));
+    if (kind === DeliveryKind.STREAM_BROADCAST)
+      return onStreamBroadcast && (() => onStreamBroadcast(open));
     if (grant === null) return undefined;
-    if (kind === DeliveryKind.SEND) {
-      const fence = { name: grant.name, token: grant.token };
-      return onSend && (() => onSend(data, Object.assign(context(), fence)));
-    }
+    const fence = () => ({ name: grant.name, token: grant.token });
+    if (kind === DeliveryKind.SEND)
+      return onSend && (() => onSend(data, Object.assign(context(), fence())));
+    if (kind === DeliveryKind.STREAM) return onStream && (() => onStream(open, fence()));
     if (kind !== DeliveryKind.KEY) return undefined;
     const keyContext = () => Object.assign(grant.ownedKey(key, signal), facts());
     if (step === undefined) return onKey && (() => onKey(data, keyContext()));
@@ -200,9 +208,8 @@ function stepRequestOf(
 
 /** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
 function stepResult(
-  { grant, operation }: OpenDelivery,
+  { grant, operation, maxReplyBytes }: OpenDelivery,
   { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }: StepOutcome,
-  maxReplyBytes: number,
 ): HandlerResult {
   const reason: unknown = grant?.signal.aborted ? grant.signal.reason : operation.ended;
   if (reason !== null)

@@ -28,17 +28,17 @@ export class OfferedRoles {
     private readonly logger: Logger,
     private readonly onChange: () => void,
   ) {
-    const { onSend, onKey, steps } = handlers;
-    this.#users = { leads: onSend ? 1 : 0, owns: onKey || steps ? 1 : 0 };
+    const { onKey, steps } = handlers;
+    this.#users = { leads: leaderHandlersOf(handlers), owns: onKey || steps ? 1 : 0 };
   }
 
   /** The roles of a renewal. Omits those that the node lacks, as after its restart with other flags. */
   offerTo(node: AttachResponse): RenewalRoles {
-    const { onSend, onBroadcast, onKey } = this.handlers;
+    const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey } = this.handlers;
     const offers = (role: RoleName) =>
       !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
     const [leads, owns] = [offers("leads"), offers("owns")];
-    const leaderTasks = this.#users.leads - (onSend ? 1 : 0);
+    const leaderTasks = this.#users.leads - leaderHandlersOf(this.handlers);
     return {
       leads,
       handlesSend: leads && onSend !== undefined,
@@ -46,6 +46,8 @@ export class OfferedRoles {
       handlesKey: owns && onKey !== undefined,
       ...(leads && leaderTasks > 0 && { hasLeaderTask: true }),
       handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined,
+      ...(leads && onStream && { handlesStream: true }),
+      ...(!this.#isWithdrawn && onStreamBroadcast && { handlesStreamBroadcast: true }),
     };
   }
 
@@ -88,6 +90,10 @@ export function roleError(
   role: RoleName,
 ): HedgerowError | null {
   return supports(node, role) ? null : unsupportedRoleError(what, role);
+}
+
+function leaderHandlersOf({ onSend, onStream }: MemberHandlers): number {
+  return (onSend ? 1 : 0) + (onStream ? 1 : 0);
 }
 
 function supports({ leaderLock, shards }: AttachResponse, role: RoleName): boolean {

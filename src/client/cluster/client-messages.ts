@@ -29,20 +29,30 @@ export class ClientMessages {
     return (await this.options.client.sendToOwner(request, callOf(options))).data;
   }
 
-  async broadcast(data: Bytes, options: BroadcastOptions = {}): Promise<BroadcastReply[]> {
-    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.options.timeoutMs } = options;
+  async broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]> {
     const replies: BroadcastReply[] = [];
-    if (onlySendTo?.length === 0) return replies; // in a request it would mean all members
+    for await (const reply of this.broadcastStream(data, options)) replies.push(reply);
+    return replies;
+  }
+
+  async *broadcastStream(
+    data: Bytes,
+    options: BroadcastOptions = {},
+  ): AsyncGenerator<BroadcastReply> {
+    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.options.timeoutMs } = options;
+    if (onlySendTo?.length === 0) return; // in a request it would mean all members
     const request = { data: bytesOf(data), skipSelf, onlySendTo: [...(onlySendTo ?? [])] };
     const call = callOf({ signal, timeoutMs });
+    let hasReply = false;
     try {
-      for await (const reply of this.options.client.broadcast(request, call))
-        replies.push(replyFromWire(reply));
+      for await (const reply of this.options.client.broadcast(request, call)) {
+        hasReply = true;
+        yield replyFromWire(reply);
+      }
     } catch (error) {
       // After a reply some members have the message, so no error may say that nothing was done.
-      throw replies.length > 0 ? interruptedError("broadcast", HedgerowError.from(error)) : error;
+      throw hasReply ? interruptedError("broadcast", HedgerowError.from(error)) : error;
     }
-    return replies;
   }
 }
 

@@ -39,10 +39,22 @@ export function batchFromWire(response: wire.WatchPrefixResponse): WatchBatch {
   return { ...batch, error: new HedgerowError(code, outage.message) };
 }
 
-export function replyFromWire({ node, outcome }: wire.BroadcastResponse): BroadcastReply {
-  return outcome.case === "error"
-    ? { node, error: new Error(outcome.value) }
-    : { node, data: outcome.value ?? new Uint8Array() };
+export function replyFromWire({
+  node,
+  outcome,
+  errorCode,
+}: wire.BroadcastResponse): BroadcastReply {
+  if (outcome.case !== "error") return { node, data: outcome.value ?? new Uint8Array() };
+  if (errorCode === undefined) return { node, error: new Error(outcome.value) }; // from an older release
+  return { node, error: failureFromWire({ code: errorCode, message: outcome.value }) };
+}
+
+/** Without a known code the outcome is unknown. */
+export function failureFromWire({
+  code,
+  message,
+}: Omit<wire.StreamFailure, "$typeName">): HedgerowError {
+  return new HedgerowError(isErrorCode(code) ? code : "outcome_unknown", message);
 }
 
 /** The API has no state for a suspect member, which counts as a participant. */

@@ -5,8 +5,10 @@ import {
   checkWatch,
   OPTIONS_OF,
 } from "../../api/checks/arguments.ts";
+import { checkClientSpill } from "../../api/checks/spill.ts";
 import { checkPublish, checkSubscribe } from "../../api/checks/topics.ts";
-import type { Cluster, ClusterClient } from "../../api/cluster.ts";
+import type { Cluster } from "../../api/cluster.ts";
+import type { ConnectedClient } from "../../api/connected-client.ts";
 import type * as api from "../../api/index.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError } from "../../errors.ts";
@@ -16,6 +18,7 @@ import { KeyUpdater } from "../../portable/key-updater.ts";
 import { withClaim } from "../../portable/with-claim.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
 import type { ConnectOptions, Platform } from "../connect-options.ts";
+import { untilLeft, withLeaveSignal } from "../../runtime/iteration.ts";
 import { rejectAfterTurn } from "../../runtime/reject-after-turn.ts";
 import { withFix } from "../transport/connection.ts";
 import { callOf } from "./client-keys.ts";
@@ -32,7 +35,7 @@ type ClientState = "open" | "closing" | "closed";
  * The library's interface over the client API. It checks arguments as a node does, passes each call to one of its
  * `RemoteParts`, and closes these in order. Its methods are bound, and have their types from `Cluster`.
  */
-export class RemoteCluster implements ClusterClient {
+export class RemoteCluster implements ConnectedClient {
   /** Set by `AttachedCluster`, which builds it from `parts`. */
   protected readonly attached: AttachedPart | null = null;
   protected readonly parts: RemoteParts;
@@ -48,6 +51,7 @@ export class RemoteCluster implements ClusterClient {
     const shutdown = this.#shutdown.signal;
     this.parts = createRemoteParts(options, platform, {
       shutdown,
+      inFlight: this.#inFlight,
       isClosing: () => this.#state !== "open",
       attached: () => this.attached,
     });
@@ -141,6 +145,33 @@ export class RemoteCluster implements ClusterClient {
     this.call(() => {
       checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
       return this.parts.messages.broadcast(data, options);
+    });
+
+  readonly broadcastStream: ConnectedClient["broadcastStream"] = (data, options) =>
+    withLeaveSignal((left) => this.#broadcastReplies(left, data, options));
+
+  readonly streamToLeader: ConnectedClient["streamToLeader"] = (input, options) => {
+    this.#checkNotClosed();
+    checkArguments("streamToLeader", { input }, options, OPTIONS_OF.streamToLeader);
+    return this.parts.streams.toLeader(input, options);
+  };
+
+  readonly streamBroadcast: ConnectedClient["streamBroadcast"] = (input, options) => {
+    this.#checkNotClosed();
+    checkArguments("streamBroadcast", { input }, options, OPTIONS_OF.streamBroadcast);
+    return this.parts.streams.toAll(input, options);
+  };
+
+  readonly spill: ConnectedClient["spill"] = (name, limits) =>
+    this.call(() => {
+      checkClientSpill(name, limits);
+      return this.parts.spills.open(name, limits);
+    });
+
+  readonly findSpill: ConnectedClient["findSpill"] = (name, options) =>
+    this.call(() => {
+      checkArguments("findSpill", { name }, options, OPTIONS_OF.call);
+      return this.parts.spills.find(name, options);
     });
 
   readonly publish: Cluster["publish"] = (topic, data, options) =>
@@ -237,7 +268,7 @@ export class RemoteCluster implements ClusterClient {
   }
 
   async #close(): Promise<void> {
-    const { runtime, tasks, schedules, claims, http } = this.parts;
+    const { runtime, tasks, schedules, claims, streams, spillWriters, http } = this.parts;
     const reason = closedError();
     this.#state = "closing";
     if (this.attached !== null) await this.attached.close();
@@ -245,10 +276,25 @@ export class RemoteCluster implements ClusterClient {
     await schedules.stop(reason); // a job may use locks until its grace is over
     await claims.endWork(reason);
     this.#state = "closed";
+    streams.cancelAll(reason);
+    void this.#inFlight.run(() => spillWriters.closeAll(reason));
     await claims.releaseAll(reason);
     await this.#inFlight.drained(runtime.clock, DRAIN_MS);
+    spillWriters.dropAll(reason);
     this.#shutdown.abort(reason);
     http?.close();
+  }
+
+  async *#broadcastReplies(left: AbortSignal, data: api.Bytes, options?: api.BroadcastOptions) {
+    if (this.#state === "closed") await rejectAfterTurn(this.parts.runtime.clock, closedError());
+    checkArguments("broadcastStream", { data }, options, OPTIONS_OF.broadcast);
+    const open = (signal: AbortSignal) =>
+      this.parts.messages.broadcastStream(data, { ...options, signal });
+    try {
+      yield* this.#inFlight.runAll(() => untilLeft(left, options?.signal, open));
+    } catch (error) {
+      throw withFix(error);
+    }
   }
 
   #removal(method: "delete" | "purge"): Cluster["delete"] {
@@ -260,6 +306,10 @@ export class RemoteCluster implements ClusterClient {
           : this.parts.keys.removePrefix(method, target.prefix, options);
       });
     return remove as Cluster["delete"];
+  }
+
+  #checkNotClosed(): void {
+    if (this.#state === "closed") throw closedError();
   }
 
   /** Throws `stopped` once the client has begun to close. */

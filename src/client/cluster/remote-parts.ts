@@ -1,3 +1,4 @@
+import type { CallGate } from "../../concurrency/call-gate.ts";
 import { errorFields } from "../../errors.ts";
 import { stderrLogger } from "../../observe/format.ts";
 import { guardedLogger, type Logger } from "../../observe/logger.ts";
@@ -15,6 +16,9 @@ import {
   hasCredentials,
 } from "../client-options.ts";
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
+import { ClientSpills } from "../spill/client-spills.ts";
+import { OpenWriters } from "../spill/open-writers.ts";
+import { ClientStreams } from "../streams/client-streams.ts";
 import { Calls } from "../transport/calls.ts";
 import { withFix } from "../transport/connection.ts";
 import { ClientFeeds } from "../transport/feed/client-feeds.ts";
@@ -22,6 +26,7 @@ import type { HttpClient } from "../transport/http-client.ts";
 import { NodeAddresses } from "../transport/node-addresses.ts";
 import { TopicPublisher } from "../transport/topic-publisher.ts";
 import { RequestChecker } from "../transport/request-checker.ts";
+import { type TransferCalls, transferCallsOf } from "../transport/transfer-calls.ts";
 import { ClientKeys } from "./client-keys.ts";
 import { ClientMessages } from "./client-messages.ts";
 import { ClientScheduleAdmin } from "./client-schedule-admin.ts";
@@ -49,6 +54,8 @@ export interface AttachedPart {
 interface PartsOwner {
   /** Aborts at the end of `close`, and ends all calls and streams. */
   readonly shutdown: AbortSignal;
+  /** Counts the calls that `close` waits for. */
+  readonly inFlight: CallGate;
   isClosing(): boolean;
   /** null for a client of `connect`. */
   attached(): AttachedPart | null;
@@ -67,6 +74,10 @@ export interface RemoteParts {
   readonly keys: ClientKeys;
   readonly watches: ClientWatches;
   readonly messages: ClientMessages;
+  readonly transfers: TransferCalls;
+  readonly streams: ClientStreams;
+  readonly spills: ClientSpills;
+  readonly spillWriters: OpenWriters;
   readonly publisher: TopicPublisher;
   readonly topics: ClientTopics;
   readonly claims: ClientClaims;
@@ -79,7 +90,7 @@ export interface RemoteParts {
 export function createRemoteParts(
   { tls, logger: givenLogger, onEphemeralLost, ...options }: ConnectOptions,
   platform: Platform,
-  { shutdown, isClosing, attached }: PartsOwner,
+  { shutdown, inFlight, isClosing, attached }: PartsOwner,
 ): RemoteParts {
   const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
   const runtime = leaseRuntime();
@@ -147,6 +158,8 @@ export function createRemoteParts(
     worker,
     processZone,
   });
+  const transfers = transferCallsOf(calls, timeoutMs, shutdown);
+  const spillWriters = new OpenWriters(logger);
   return {
     runtime,
     logger,
@@ -162,6 +175,10 @@ export function createRemoteParts(
       reportingClient: (onRetry) => clientWith({ onRetry }),
     }),
     messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
+    transfers,
+    streams: new ClientStreams(transfers, inFlight),
+    spills: new ClientSpills({ calls: transfers, writers: spillWriters, inFlight }),
+    spillWriters,
     publisher: new TopicPublisher({ runtime, calls, timeoutMs, authorization }),
     topics: new ClientTopics({ clock, logger, calls, timeoutMs }),
     claims,

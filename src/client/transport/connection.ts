@@ -19,6 +19,7 @@ import {
 } from "../../rpc/errors.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import { shownUrl } from "../../runtime/text.ts";
+import { withOneCopy } from "./batch-request.ts";
 import { bytesOf } from "./http-client.ts";
 import { ResponseDecoder } from "./response-decoder.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
@@ -69,7 +70,7 @@ export function codecOf(method: DescMethod): Codec {
   let codec = codecs.get(method);
   if (codec === undefined) {
     const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
-    codec = { request: lookup.getI(true), response: lookup.getO(true) };
+    codec = { request: withOneCopy(method.input, lookup.getI(true)), response: lookup.getO(true) };
     codecs.set(method, codec);
   }
   return codec;

@@ -3,6 +3,7 @@ import {
   type UniversalClientResponse,
   universalClientResponseFromFetch,
 } from "@connectrpc/connect/protocol";
+import { joinBytes } from "../../runtime/join-bytes.ts";
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
@@ -73,9 +74,9 @@ function decodedHeader(header: Headers): Headers {
 }
 
 export async function bytesOf(body: AsyncIterable<Uint8Array>): Promise<Uint8Array<ArrayBuffer>> {
-  const chunks: BlobPart[] = [];
-  for await (const chunk of body) chunks.push(chunk as Uint8Array<ArrayBuffer>);
-  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of body) chunks.push(chunk);
+  return chunks.length === 1 ? (chunks[0] as Uint8Array<ArrayBuffer>) : joinBytes(chunks);
 }
 
 /** A stream that reads the next chunk only when the reader has capacity. */

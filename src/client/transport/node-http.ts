@@ -13,6 +13,7 @@ import { errorFromFetch, toConnectError } from "../../rpc/errors.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ConnectTls, OpenHttp } from "../connect-options.ts";
+import { bytesOf } from "./http-client.ts";
 import { FailedHandshake, type NodeHttp2Connection } from "./node-http2-connection.ts";
 import { NodeHttp2Pool } from "./node-http2-pool.ts";
 import { NodeHttp2Request } from "./node-http2-request.ts";
@@ -105,7 +106,7 @@ class ServerConnections {
 
   async #sendWhole(request: UniversalClientRequest): Promise<UniversalClientResponse> {
     const { url, method, header, body, signal } = request;
-    const bytes = await joined(body);
+    const bytes = body === undefined ? new Uint8Array() : await bytesOf(body);
     const { pathname, search } = new URL(url);
     const opened = await this.#openStream(method, pathname + search, headersOf(header), signal);
     try {
@@ -198,12 +199,6 @@ class ServerConnections {
 /** `url` must have a path. */
 function originOf(url: string): string {
   return url.slice(0, url.indexOf("/", "https://".length));
-}
-
-async function joined(body: UniversalClientRequest["body"]): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of body ?? []) chunks.push(chunk);
-  return chunks.length === 1 ? (chunks[0] as Uint8Array) : Buffer.concat(chunks);
 }
 
 function headersOf(header: Headers): OutgoingHttpHeaders {

@@ -5,6 +5,8 @@ import {
   AcquireLockRequestSchema,
   AcquireSemaphoreRequestSchema,
   HedgerowService,
+  ReadStreamRequestSchema,
+  WriteStreamRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
@@ -22,6 +24,7 @@ import {
   isOutcomeUnknownToClient,
   mayRepeat,
   type SlowAttemptRule,
+  STREAM_WAIT_MS,
 } from "./retry-rules.ts";
 import { NotSent } from "./sharing/shared-attempt.ts";
 
@@ -213,8 +216,10 @@ function shareMs(remainingMs: number, { request, maxAttemptMs = Infinity }: Atte
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 
-/** Milliseconds that a request for a lock or permit lets the node wait. */
+/** Milliseconds that a request for a lock, a permit or a stream lets the node wait. */
 function waitMsOf(request: unknown): number {
+  if (isMessage(request, ReadStreamRequestSchema) || isMessage(request, WriteStreamRequestSchema))
+    return STREAM_WAIT_MS;
   const isClaim =
     isMessage(request, AcquireLockRequestSchema) ||
     isMessage(request, AcquireSemaphoreRequestSchema);

@@ -23,6 +23,8 @@ declare const connect: typeof import("hedgerow-client").connect;
 declare const attach: typeof import("hedgerow-client").attach;
 declare const attached: import("hedgerow-client").AttachedNode;
 declare const store: import("hedgerow").SpillStore;
+declare const connected: import("hedgerow-client").ConnectedClient;
+declare const clientStore: import("hedgerow-client").ClientSpillStore;
 declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow-client").HedgerowClient;
 declare const createClient: typeof import("hedgerow-client").createClient;

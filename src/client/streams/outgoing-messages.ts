@@ -1,0 +1,132 @@
+import type { StreamInput } from "../../api/messages.ts";
+import { BatchBuilder } from "../../rpc/byte-batch.ts";
+import { itemBytesOf } from "../items/item-bytes.ts";
+import { ItemPacer } from "../items/item-pacer.ts";
+import { Condition } from "./condition.ts";
+import type { StreamLink } from "./stream-link.ts";
+
+export interface OutgoingMessagesOptions {
+  readonly link: StreamLink;
+  /** Names a message in errors. */
+  readonly what: string;
+  readonly maxMessageBytes: number;
+  /** Called when a message begins or ceases to wait for the buffer. */
+  onBlockedChange(isBlocked: boolean): void;
+  /** Called when a call has failed for good. */
+  onFailure(error: unknown): void;
+}
+
+/** Sends one side's messages by `WriteStream`. A message leaves at once, or with all that gather during the call in flight. */
+export class OutgoingMessages {
+  readonly #changed = new Condition();
+  #filling = new BatchBuilder();
+  #sequence = 0n;
+  #isWriting = false;
+  #isEndDue = false;
+  #isStopped = false;
+  /** Leaves the input that `sendAll` reads. */
+  #leaveInput: (() => void) | null = null;
+
+  constructor(private readonly options: OutgoingMessagesOptions) {}
+
+  /**
+   * Buffers the input's messages until it ends, or the other side takes no more. Resolves when the input has run its
+   * `finally` blocks. Throws the input's error, `too_large` and `invalid_argument`.
+   */
+  async sendAll(input: StreamInput): Promise<void> {
+    const pacer = new ItemPacer(this.options.link.calls.clock);
+    const isAsync = Symbol.asyncIterator in input;
+    const iterator = isAsync ? input[Symbol.asyncIterator]() : input[Symbol.iterator]();
+    let leaving: Promise<unknown> | undefined;
+    // `for await` would leave only after the next message, which may never come. A running generator cannot be left.
+    const leave = () => {
+      leaving ??= Promise.resolve()
+        .then<unknown>(() => iterator.return?.())
+        .catch(() => {}); // as in `for await`, the reason for leaving counts
+    };
+    this.#leaveInput = leave;
+    try {
+      while (!this.#isStopped) {
+        const next = iterator.next();
+        const { done, value } = isAsync ? await next : (next as IteratorResult<unknown>);
+        if (done) {
+          leaving ??= Promise.resolve();
+          return;
+        }
+        const pending = this.#tryAdd(value) ? pacer.pass() : this.#addLater(value);
+        if (pending !== undefined) await pending;
+      }
+    } finally {
+      leave();
+      await leaving;
+    }
+  }
+
+  /** Tells the other side that no message follows the buffered ones. */
+  end(): void {
+    this.#isEndDue = true;
+    this.#startWriting();
+  }
+
+  /** Resolves with whether the node has accepted all messages. */
+  async flush(): Promise<boolean> {
+    while (this.#isWriting && !this.#isStopped) await this.#changed.wait();
+    return !this.#isStopped;
+  }
+
+  /** Drops the buffered messages, and leaves the input. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#leaveInput?.();
+    this.#changed.notify();
+  }
+
+  /** Returns false if the buffer is full. */
+  #tryAdd(message: unknown): boolean {
+    if (this.#isStopped) return true;
+    const bytes = itemBytesOf(this.options.what, message, this.options.maxMessageBytes);
+    if (!this.#filling.fits(bytes.length)) return false;
+    this.#filling.add(bytes);
+    this.#startWriting();
+    return true;
+  }
+
+  async #addLater(message: unknown): Promise<void> {
+    this.options.onBlockedChange(true);
+    try {
+      do await this.#changed.wait();
+      while (!this.#tryAdd(message));
+    } finally {
+      this.options.onBlockedChange(false);
+    }
+  }
+
+  #startWriting(): void {
+    if (!this.#isWriting && !this.#isStopped) this.#writeAll().catch(this.options.onFailure);
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#isWriting = true;
+    let batch = new BatchBuilder();
+    while (!this.#isStopped && (this.#filling.length > 0 || this.#isEndDue)) {
+      [batch, this.#filling] = [this.#filling, batch];
+      this.#changed.notify();
+      await this.#write(batch);
+      batch.clear();
+    }
+    this.#isWriting = false;
+    this.#changed.notify();
+  }
+
+  async #write(batch: BatchBuilder): Promise<void> {
+    const { calls, id: stream, signal } = this.options.link;
+    const end = this.#isEndDue;
+    const request = { stream, sequence: ++this.#sequence, messages: batch.toWire(), end };
+    this.#isEndDue = false;
+    for (;;) {
+      const { accepted, closed } = await calls.call("writeStream", request, { signal });
+      if (closed) this.stop();
+      if (accepted || closed) return;
+    }
+  }
+}

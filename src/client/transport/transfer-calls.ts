@@ -1,0 +1,72 @@
+import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import type { CallOptions } from "@connectrpc/connect";
+import { HedgerowError } from "../../errors.ts";
+import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { rejectAfterTurn } from "../../runtime/reject-after-turn.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { Calls } from "./calls.ts";
+import { UnknownMethod, withFix } from "./connection.ts";
+import { STREAM_WAIT_MS } from "./retry-rules.ts";
+
+/** Minimum timeout of a call with records, in milliseconds. A node waits 10 s for a silent host. */
+const RECORDS_TIMEOUT_MS = 30_000;
+/** Maximum timeout of `CloseStream`, in milliseconds. No caller waits for it, and the node ends an unused stream by itself. */
+const CLOSE_STREAM_TIMEOUT_MS = 2_000;
+
+/** The default timeout of each call, from the client's. */
+const TIMEOUTS = {
+  spillOpen: (ms) => ms,
+  spillFind: (ms) => ms,
+  spillAppend: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
+  spillFetch: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
+  spillFree: (ms) => ms,
+  openStream: (ms) => ms,
+  writeStream: (ms) => ms + STREAM_WAIT_MS,
+  readStream: (ms) => ms + STREAM_WAIT_MS,
+  closeStream: (ms) => Math.min(ms, CLOSE_STREAM_TIMEOUT_MS),
+} satisfies Record<string, (clientMs: number) => number>;
+
+type Name = keyof typeof TIMEOUTS;
+type Methods = typeof HedgerowService.method;
+
+/** The calls of spill stores and streams, with their timeouts and retries. */
+export interface TransferCalls {
+  readonly clock: Clock;
+  /** Aborts when the client is closed, and ends all calls. */
+  readonly shutdown: AbortSignal;
+  /** Fails with a HedgerowError. */
+  call<N extends Name>(
+    name: N,
+    request: MessageInitShape<Methods[N]["input"]>,
+    options?: CallOptions,
+  ): Promise<MessageShape<Methods[N]["output"]>>;
+}
+
+export function transferCallsOf(
+  calls: Calls,
+  clientTimeoutMs: number,
+  shutdown: AbortSignal,
+): TransferCalls {
+  const { clock } = calls.runtime;
+  return {
+    clock,
+    shutdown,
+    async call(name, request, options) {
+      if (shutdown.aborted) return await rejectAfterTurn(clock, shutdown.reason);
+      const method = HedgerowService.method[name];
+      const timeoutMs = TIMEOUTS[name](clientTimeoutMs);
+      try {
+        return await calls.unary(method as never, request as never, { timeoutMs, ...options });
+      } catch (error) {
+        const isUnknown = HedgerowError.is(error) && error.cause instanceof UnknownMethod;
+        throw isUnknown ? olderNodeError(name, error) : withFix(error);
+      }
+    },
+  };
+}
+
+function olderNodeError(name: Name, cause: HedgerowError): HedgerowError {
+  const feature = name.startsWith("spill") ? "spill stores" : "streams";
+  const problem = `the node is older than 0.7.0, and lacks the calls for a client's ${feature}`;
+  return new HedgerowError("not_supported", `${problem}: update the node`, { cause });
+}

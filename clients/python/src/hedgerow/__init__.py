@@ -69,9 +69,23 @@ if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
-    from ._attach.types import KeyMessage, KeySet, LeaderMessage, Message, Owned, OwnedChange, Term
+    from ._attach.types import (
+        KeyMessage,
+        KeySet,
+        LeaderMessage,
+        LeaderStreamContext,
+        Message,
+        Owned,
+        OwnedChange,
+        StreamContext,
+        Term,
+    )
+    from ._batches.iterators import AsyncStream, Stream
     from ._cluster import Cluster, Watch, connect
     from ._runtime.callbacks import to_thread
+    from ._spill.async_store import AsyncSpillReader, AsyncSpillStore, AsyncSpillWriter
+    from ._spill.store import SpillReader, SpillStore, SpillWriter
+    from ._spill.types import SpillBatch, SpillLimits, SpillStats, TierStats
     from ._states.key_state import KeyState
     from ._states.step import Step
     from ._tasks import Background
@@ -85,6 +99,10 @@ else:
         "AsyncActorHandle": "._actors.handles",
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
+        "AsyncSpillReader": "._spill.async_store",
+        "AsyncSpillStore": "._spill.async_store",
+        "AsyncSpillWriter": "._spill.async_store",
+        "AsyncStream": "._batches.iterators",
         "AsyncSubscription": "._watches.async_subscription",
         "AsyncWatch": "._watches.async_watch",
         "AttachedCluster": "._attach.cluster",
@@ -94,13 +112,23 @@ else:
         "KeySet": "._attach.types",
         "KeyState": "._states.key_state",
         "LeaderMessage": "._attach.types",
+        "LeaderStreamContext": "._attach.types",
         "Message": "._attach.types",
         "Method": "._actors.decorators",
         "Mirror": "._watches.mirror",
         "Owned": "._attach.types",
         "OwnedChange": "._attach.types",
+        "SpillBatch": "._spill.types",
+        "SpillLimits": "._spill.types",
+        "SpillReader": "._spill.store",
+        "SpillStats": "._spill.types",
+        "SpillStore": "._spill.store",
+        "SpillWriter": "._spill.store",
         "Step": "._states.step",
+        "Stream": "._batches.iterators",
+        "StreamContext": "._attach.types",
         "Term": "._attach.types",
+        "TierStats": "._spill.types",
         "Watch": "._cluster",
         "actor": "._actors.decorators",
         "attach": "._attach.cluster",
@@ -128,6 +156,10 @@ __all__ = [
     "AsyncActorHandle",
     "AsyncAttachedCluster",
     "AsyncCluster",
+    "AsyncSpillReader",
+    "AsyncSpillStore",
+    "AsyncSpillWriter",
+    "AsyncStream",
     "AsyncSubscription",
     "AsyncWatch",
     "AttachedCluster",
@@ -153,6 +185,7 @@ __all__ = [
     "KeySet",
     "KeyState",
     "LeaderMessage",
+    "LeaderStreamContext",
     "Member",
     "Message",
     "Method",
@@ -182,11 +215,20 @@ __all__ = [
     "Run",
     "RunInfo",
     "ScheduleInfo",
+    "SpillBatch",
+    "SpillLimits",
+    "SpillReader",
+    "SpillStats",
+    "SpillStore",
+    "SpillWriter",
     "Step",
     "StoppedError",
     "StoreFailedError",
+    "Stream",
+    "StreamContext",
     "TakenError",
     "Term",
+    "TierStats",
     "TimedOutError",
     "TooLargeError",
     "TopicMessage",

@@ -2,7 +2,7 @@
 
 import inspect
 import math
-from collections.abc import Iterable
+from collections.abc import AsyncIterable, Iterable
 from datetime import datetime, timedelta
 
 Seconds = float | timedelta
@@ -77,9 +77,18 @@ def texts_of(name: str, values: Iterable[str]) -> list[str]:
     return texts
 
 
-def bytes_of(data: bytes | str) -> bytes:
+def check_items(name: str, items: object, *, allows_async: bool) -> None:
+    """Checks an iterable of records or messages. A single one would be taken apart."""
+    kind = type(items).__name__
+    if isinstance(items, str | bytes | bytearray | memoryview) or not isinstance(items, Iterable | AsyncIterable):
+        raise TypeError(f"{name} is {kind}: use an iterable of bytes or str, such as a list or a generator")
+    if not allows_async and not isinstance(items, Iterable):
+        raise TypeError(f"{name} is {kind}: use a plain iterable, or the client for asyncio")
+
+
+def bytes_of(data: bytes | str, name: str = "data") -> bytes:
     if isinstance(data, str):
         return data.encode()
     if not isinstance(data, bytes | bytearray | memoryview):
-        raise TypeError(f"data is {type(data).__name__}: pass bytes or str, as from json.dumps()")
+        raise TypeError(f"{name} is {type(data).__name__}: pass bytes or str, as from json.dumps()")
     return bytes(data)

@@ -19,6 +19,7 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
+from ._batches.iterators import AsyncStream, owning_async_stream
 from ._claims.claims import DEFAULT_LEASE, Claims
 from ._claims.grant_requests import lease_ms_of
 from ._claims.while_locked import WhileLocked
@@ -27,14 +28,19 @@ from ._ephemeral_lock import EphemeralLock
 from ._errors import FencedError, HedgerowError
 from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._messages.broadcast import broadcast_request, start_broadcast
+from ._messages.channel import AsyncMessages
+from ._messages.sender import start_leader_stream, start_member_stream, task_feeder
 from ._retried_task import FailureCounts
 from ._runtime.callbacks import with_blocking_warning
 from ._runtime.per_loop import PerLoop
 from ._runtime.single_use import async_single_use
 from ._schedules import Schedules, build_run_request
+from ._spill.async_store import AsyncSpillStore
+from ._spill.remote_store import find_store, open_store
 from ._tasks import Background, BackgroundGroup
 from ._topics import topic_size_of
-from ._transport.broadcast import collect_replies
+from ._transport.broadcast import reply_reader
 from ._transport.calls import Calls
 from ._transport.connection import Connection, File, Method, Token
 from ._transport.pages import async_pages, extend_history, history_request
@@ -541,13 +547,84 @@ class AsyncCluster:
         Example:
             failed = [reply.node for reply in await cluster.broadcast("reload") if reply.error]
         """
-        check_type(bool, skip_self=skip_self)
-        request = pb.BroadcastRequest(data=bytes_of(data), skip_self=skip_self)
-        if only_send_to is not None:
-            request.only_send_to = texts_of("only_send_to", only_send_to)
-            if not request.only_send_to:
-                return []  # in a request it would mean all members
-        return await self._calls.call(collect_replies, request, "at_most_once", timeout)
+        replies: builtins.list[Reply] = []
+        if (request := broadcast_request(data, only_send_to, skip_self)) is not None:
+            await self._calls.call(reply_reader(replies.append), request, "at_most_once", timeout)
+        return replies
+
+    def broadcast_stream(
+        self,
+        data: bytes | str,
+        *,
+        only_send_to: Iterable[str] | None = None,
+        skip_self: bool = False,
+        timeout: Seconds | None = None,
+    ) -> AsyncStream[Reply]:
+        """Like `broadcast`, but yields each reply as it arrives. The errors are those of `Cluster.broadcast_stream`.
+
+        Example:
+            async for reply in cluster.broadcast_stream("status"):
+                print(reply.node, reply.error_code or reply.data)
+        """
+        request = broadcast_request(data, only_send_to, skip_self)
+        return owning_async_stream(start_broadcast(self._calls, request, timeout), "broadcast_stream")
+
+    def stream_to_leader(
+        self, messages: AsyncMessages, *, metadata: Mapping[str, str] | None = None, timeout: Seconds | None = None
+    ) -> AsyncStream[bytes]:
+        """Streams messages to the leader's `on_stream`, and yields its replies, as `Cluster.stream_to_leader` does.
+
+        A task consumes `messages`, which may be async. The end of the stream cancels that task.
+
+        Example:
+            async for reply in cluster.stream_to_leader(["one", "two"]):
+                print(reply.decode())
+        """
+        inbox = start_leader_stream(self._calls, task_feeder(messages), metadata, timeout)
+        return owning_async_stream(inbox, "stream_to_leader")
+
+    def stream_broadcast(
+        self,
+        messages: AsyncMessages,
+        *,
+        only_send_to: Iterable[str] | None = None,
+        skip_self: bool = False,
+        metadata: Mapping[str, str] | None = None,
+        timeout: Seconds | None = None,
+    ) -> AsyncStream[Reply]:
+        """Streams messages to all members, and yields their replies, as `Cluster.stream_broadcast` does.
+
+        Example:
+            async for reply in cluster.stream_broadcast(["one", "two"]):
+                print(reply.node, reply.error or reply.data)
+        """
+        inbox = start_member_stream(self._calls, task_feeder(messages), only_send_to, skip_self, metadata, timeout)
+        return owning_async_stream(inbox, "stream_broadcast")
+
+    async def spill(
+        self,
+        name: str,
+        *,
+        memory_bytes: int | None = None,
+        disk_bytes: int | None = None,
+        expiry: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> AsyncSpillStore:
+        """Opens the called node's spill store of this name, or creates it. The options are those of `Cluster.spill`.
+
+        Example:
+            async with await cluster.spill("orders") as store, store.writer() as writer:
+                await writer.append("order 1")
+        """
+        return AsyncSpillStore(await open_store(self._calls, name, memory_bytes, disk_bytes, expiry, timeout))
+
+    async def find_spill(self, name_or_handle: str, *, timeout: Seconds | None = None) -> AsyncSpillStore:
+        """Returns an existing spill store, as `Cluster.find_spill` does.
+
+        Example:
+            store = await cluster.find_spill(handle)
+        """
+        return AsyncSpillStore(await find_store(self._calls, name_or_handle, timeout))
 
     async def publish(self, topic: str, data: bytes | str, *, timeout: Seconds | None = None) -> None:
         """Sends a message to the topic's present subscribers. It returns when a node has it, and waits for no one.
@@ -594,7 +671,7 @@ class AsyncCluster:
         """Ends tasks, schedules, watches and subscriptions, and releases locks, permits and ephemeral keys. Idempotent.
 
         It sets `lost` for work under a lock or permit. That work has 5 seconds to end, or its claim is left to expire.
-        Such work must therefore not await `close`.
+        Such work must therefore not await `close`. Streams are canceled, and open writers get 2 seconds to flush.
 
         Example:
             await cluster.close()

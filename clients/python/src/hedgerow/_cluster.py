@@ -14,16 +14,23 @@ from ._actors.decorators import Actor
 from ._actors.handles import ActorHandle
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
+from ._batches.inbox import Inbox
+from ._batches.iterators import Stream, owning_stream
 from ._claims.claims import DEFAULT_LEASE
 from ._close_on_signal import ClosingClient, add_blocking_client, remove_client
 from ._errors import FencedError, HedgerowError
 from ._from_wire import entry_of, members_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._messages.broadcast import broadcast_request, start_broadcast
+from ._messages.channel import Messages
+from ._messages.sender import start_leader_stream, start_member_stream, thread_feeder
 from ._runtime.fork import is_forked
 from ._runtime.loop_thread import LoopThread, call_in_thread, check_blocking
 from ._runtime.signal import Signal
 from ._runtime.single_use import single_use
 from ._runtime.threads import Latch, keep_hub_running, work_starter
+from ._spill.remote_store import find_store, open_store
+from ._spill.store import SpillStore
 from ._tasks import Background
 from ._transport.connection import File, Method, Token
 from ._transport.pages import extend_history, history_request, pages
@@ -625,6 +632,108 @@ class Cluster:
             self._async.broadcast(data, only_send_to=only_send_to, skip_self=skip_self, timeout=timeout)
         )
 
+    def broadcast_stream(
+        self,
+        data: bytes | str,
+        *,
+        only_send_to: Iterable[str] | None = None,
+        skip_self: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Stream[Reply]:
+        """Like `broadcast`, but yields each reply as it arrives. Closing or dropping the iterator ends the call.
+
+        After the first reply, a failed call raises `outcome_unknown`, since some members have the message.
+
+        Example:
+            for reply in cluster.broadcast_stream("status"):
+                print(reply.node, reply.error_code or reply.data)
+        """
+        request = broadcast_request(data, only_send_to, skip_self)
+        return self._start_stream("broadcast_stream", lambda: start_broadcast(self._calls, request, timeout))
+
+    def stream_to_leader(
+        self, messages: Messages, *, metadata: Mapping[str, str] | None = None, timeout: Seconds | None = None
+    ) -> Stream[bytes]:
+        """Streams messages to the leader's `on_stream`, and yields its replies. A thread consumes `messages`.
+
+        The stream has succeeded only when the iteration ends. Closing or dropping the iterator cancels it. Errors
+        follow the replies that have arrived: those of `send`, `outcome_unknown` for a broken stream, and any exception
+        of `messages`. It raises `too_large` for a message above the nodes' `--max-message`, and if sending is held up
+        by 16 MiB of replies that you do not read. A node before 0.7.0 gives `not_supported`.
+
+        Example:
+            for reply in cluster.stream_to_leader(["one", "two"]):
+                print(reply.decode())
+
+        Args:
+            metadata: Data for the handler, at most 16 KiB. The node adds an `id` if there is none.
+            timeout: Maximum time of the whole stream. Default: no limit.
+        """
+        feeder = thread_feeder(messages, self._loop, self._new_work_starter())
+        start = partial(start_leader_stream, self._calls, feeder, metadata, timeout)
+        return self._start_stream("stream_to_leader", start)
+
+    def stream_broadcast(
+        self,
+        messages: Messages,
+        *,
+        only_send_to: Iterable[str] | None = None,
+        skip_self: bool = False,
+        metadata: Mapping[str, str] | None = None,
+        timeout: Seconds | None = None,
+    ) -> Stream[Reply]:
+        """Streams messages to each member's `on_stream_broadcast`, and yields the replies as they arrive.
+
+        A member that fails has a last reply with its `error`, and the others continue. The other rules and the options
+        are those of `stream_to_leader` and `broadcast`.
+
+        Example:
+            for reply in cluster.stream_broadcast(["one", "two"]):
+                print(reply.node, reply.error or reply.data)
+        """
+        feeder = thread_feeder(messages, self._loop, self._new_work_starter())
+        addresses = None if only_send_to is None else texts_of("only_send_to", only_send_to)
+        start = partial(start_member_stream, self._calls, feeder, addresses, skip_self, metadata, timeout)
+        return self._start_stream("stream_broadcast", start)
+
+    def spill(
+        self,
+        name: str,
+        *,
+        memory_bytes: int | None = None,
+        disk_bytes: int | None = None,
+        expiry: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> SpillStore:
+        """Opens the called node's spill store of this name, or creates it. The result works through any node.
+
+        A name is known only at its node, so give other processes the store's `handle`. Raises `other_limit` if the
+        store exists with other limits, and `not_supported` at a node before 0.7.0.
+
+        Example:
+            with cluster.spill("orders") as store:
+                with store.writer() as writer:
+                    writer.append("order 1")
+                print(list(store.reader()))
+
+        Args:
+            memory_bytes: Maximum bytes of memory on each node. Default: the node's own limit.
+            disk_bytes: Maximum bytes of disk on each node. Default: the node's own limit.
+            expiry: Time for which the store lives after its last use, 0.1 seconds to one day. Default: 30 seconds.
+        """
+        opening = open_store(self._calls, name, memory_bytes, disk_bytes, expiry, timeout)
+        return SpillStore(self._loop, self._loop.run(opening))
+
+    def find_spill(self, name_or_handle: str, *, timeout: Seconds | None = None) -> SpillStore:
+        """Returns an existing spill store: by its handle at any node, or by its name at the called node.
+
+        Raises `not_found` if the store was closed, has expired, or has ended with its node.
+
+        Example:
+            records = list(cluster.find_spill(handle).reader())
+        """
+        return SpillStore(self._loop, self._loop.run(find_store(self._calls, name_or_handle, timeout)))
+
     def publish(self, topic: str, data: bytes | str, *, timeout: Seconds | None = None) -> None:
         """Sends a message to the topic's present subscribers. It returns when a node has it, and waits for no one.
 
@@ -676,7 +785,8 @@ class Cluster:
 
         The end of the `with` block, or of the program, does the same. It sets `lost` for work under a lock or permit.
         That work has 5 seconds to end, or its claim is left to expire. Called inside such work, or in a signal handler
-        that interrupts it, `close` returns at once, and the client closes when the work has ended.
+        that interrupts it, `close` returns at once, and the client closes when the work has ended. Streams are
+        canceled, and open writers get 2 seconds to flush.
 
         Example:
             cluster.close()
@@ -705,6 +815,10 @@ class Cluster:
             if fence is not None:
                 self._loop.run_function(partial(self._async._invalidate, fence))
             raise
+
+    def _start_stream(self, method: str, start: Callable[[], Inbox[Item]]) -> Stream[Item]:
+        """The loop creates the iterator, so a KeyboardInterrupt cannot leave a stream without its owner."""
+        return self._loop.run_function(lambda: owning_stream(self._loop, start(), method))
 
     def _on_thread(
         self, name: str, function: Callable[[_Argument], object]

@@ -72,6 +72,8 @@ class HedgerowError(Exception):
             print("the key has the version", error.current)
     """
 
+    lost: range | None = None
+    """For `data_lost` and `out_of_reach`: the indices of the affected records, if the node has named them."""
     _is_caused_by_block = False
     """Whether the cause of this timeout or loss is that this process was blocked."""
 
@@ -103,7 +105,7 @@ class HedgerowError(Exception):
     def copy(self) -> Self:
         """Returns the error without its traceback, for raising it in several places."""
         copied = type(self)(self.code, self.message, self.current, self.key, self.retry_delay)
-        copied._is_caused_by_block = self._is_caused_by_block
+        copied.lost, copied._is_caused_by_block = self.lost, self._is_caused_by_block
         return copied
 
 
@@ -112,11 +114,11 @@ class InvalidArgumentError(HedgerowError):
 
 
 class TooLargeError(HedgerowError):
-    """`too_large`: a key, value or message exceeds its limit. If the reply is too large, the call was done."""
+    """`too_large`: a key, value, message or record exceeds its limit. If the reply is too large, the call was done."""
 
 
 class NotFoundError(HedgerowError):
-    """`not_found`: there is no such schedule, holder or route. Nothing was done."""
+    """`not_found`: there is no such schedule, holder, spill store or route. Nothing was done."""
 
 
 class ConflictError(HedgerowError):
@@ -180,11 +182,11 @@ class NoSpaceError(HedgerowError):
 
 
 class DataLostError(HedgerowError):
-    """`data_lost`: the node with records of a spill store is gone."""
+    """`data_lost`: the node with records of a spill store is gone. `lost` has their indices."""
 
 
 class OutOfReachError(HedgerowError):
-    """`out_of_reach`: the node with records of a spill store does not respond."""
+    """`out_of_reach`: the node with records of a spill store does not respond. `lost` has their indices."""
 
 
 class ExpiredError(HedgerowError):

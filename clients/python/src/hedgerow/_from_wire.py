@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
+from typing import cast
 
 from protobuf.wkt import Timestamp
 
-from ._errors import HedgerowError
+from ._errors import ErrorCode, HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._older import derived_version
 from ._types import Entry, Member, Reply, RunInfo, ScheduleInfo, Written
@@ -45,7 +46,9 @@ def members_of(members: Iterable[pb.MemberStatus]) -> list[Member]:
 
 def reply_of(response: pb.BroadcastResponse) -> Reply:
     outcome = b"" if response.outcome is None else response.outcome.value
-    return Reply(response.node, b"", outcome) if isinstance(outcome, str) else Reply(response.node, outcome, None)
+    if isinstance(outcome, str):
+        return Reply(response.node, b"", outcome, cast(ErrorCode, response.error_code or "outcome_unknown"))
+    return Reply(response.node, outcome, None)
 
 
 def run_of(run: pb.RunStatus) -> RunInfo:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
 from ._arguments import Seconds
-from ._errors import HedgerowError
+from ._errors import ErrorCode, HedgerowError
 
 if TYPE_CHECKING:
     import asyncio
@@ -145,12 +145,14 @@ class TopicMessage:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """One member's response to a broadcast."""
+    """One member's response to a broadcast, or one of its replies to a stream."""
 
     node: str
     data: bytes
     """Empty with an `error`."""
     error: str | None
+    error_code: ErrorCode | None = field(default=None, compare=False)
+    """The code of `error`, such as `handler_failed`. A node before 0.7.0 gives only `outcome_unknown`."""
 
 
 @dataclass(frozen=True, slots=True)

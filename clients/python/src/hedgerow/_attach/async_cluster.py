@@ -3,13 +3,16 @@
 import asyncio
 import builtins
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, Self
 
 from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
 from .._async_cluster import AsyncCluster
+from .._batches.iterators import AsyncStream
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import HandlerReply
+from .._messages.handler import AsyncStreamReplies, check_stream_handlers, serve
 from .._runtime.callbacks import is_async, with_blocking_warning
 from .._runtime.fork import check_process, is_forked
 from .._runtime.signal import Signal
@@ -27,9 +30,15 @@ from .runners import HandlerRunner
 from .sigterm import handling_sigterm
 from .step_handlers import StepHandler, step_handlers_of
 from .task_runner import TaskRunner
-from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
+from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owned, OwnedChange, StreamContext, Term
 
-_KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROADCAST, "on_key": pb.DeliveryKind.KEY}
+_KINDS = {
+    "on_send": pb.DeliveryKind.SEND,
+    "on_broadcast": pb.DeliveryKind.BROADCAST,
+    "on_key": pb.DeliveryKind.KEY,
+    "on_stream": pb.DeliveryKind.STREAM,
+    "on_stream_broadcast": pb.DeliveryKind.STREAM_BROADCAST,
+}
 
 
 def attach_async(
@@ -38,6 +47,8 @@ def attach_async(
     on_send: Callable[[bytes, LeaderMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_key: Callable[[bytes, KeyMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    on_stream: Callable[[AsyncStream[bytes], LeaderStreamContext[asyncio.Event]], AsyncStreamReplies] | None = None,
+    on_stream_broadcast: Callable[[AsyncStream[bytes], StreamContext[asyncio.Event]], AsyncStreamReplies] | None = None,
     actors: Iterable[type] | None = None,
     key_states: Mapping[str, KeyState[Any, asyncio.Event]] | None = None,
     on_gap: Callable[[], object] | None = None,
@@ -56,6 +67,7 @@ def attach_async(
 
     Each handler is a task. It is canceled when its sender stops waiting, and half a second after the loss of its key or
     of the leadership. It keeps its key's turn until it has ended. A handler of a broadcast runs to its end.
+    A handler of streams is an async generator, or returns an iterable, an async iterable or None.
 
     Example:
         async with hedgerow.attach_async("http://127.0.0.1:9090", on_key=on_key) as node:
@@ -66,6 +78,9 @@ def attach_async(
     for name, handler in handlers.items():
         if not is_async(handler):
             raise TypeError(f"{name} is a plain function, which blocks the loop: use async def, or hedgerow.attach()")
+    stream_handlers = given(on_stream=on_stream, on_stream_broadcast=on_stream_broadcast)
+    check_stream_handlers(is_async=True, **stream_handlers)
+    handlers |= {name: partial(serve, handler) for name, handler in stream_handlers.items()}
     steps = step_handlers_of(key_states, actors, is_async=True)
     check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
@@ -117,7 +132,7 @@ class AsyncAttachedCluster(AsyncCluster):
         connection: Connection,
         timeout: Seconds,
         attach_timeout: AttachWait,
-        handlers: Mapping[str, Callable[[bytes, Any], object]],
+        handlers: Mapping[str, Callable[[Any, Any], object]],
         step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,

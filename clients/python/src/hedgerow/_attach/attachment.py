@@ -51,7 +51,7 @@ class Attachment:
         self.is_stream_open = False
         self.grants = Grants(node, listener.on_grants, self.renew_soon, calls.blocks)
         self.results = ResultSender(self._send_results, self._on_error)
-        self._calls = calls
+        self.calls = calls
         self._connection = connection
         self._shortcut = SocketShortcut(connection)
         self._listener = listener
@@ -92,7 +92,7 @@ class Attachment:
                 task.cancel()
             await self.results.drain()
             request = pb.DetachRequest(attachment=self.node.attachment, received=self._received)
-            await self._calls.attempt(Service.detach, request, timeout)
+            await self.calls.attempt(Service.detach, request, timeout)
 
     async def wait_stopped(self) -> None:
         """Waits for the requests that `end` has canceled."""
@@ -128,7 +128,7 @@ class Attachment:
         )
         sent_at = now()
         try:
-            response = await self._calls.attempt(Service.renew_attachment, request, self.lease / 2)
+            response = await self.calls.attempt(Service.renew_attachment, request, self.lease / 2)
         except HedgerowError as error:
             # A later renewal has overtaken this one: at the node for `conflict`, else on the way back.
             is_outdated = error.code == "conflict" or request.sequence <= self.grants.applied
@@ -200,11 +200,11 @@ class Attachment:
     async def _send_results(self, results: list[pb.DeliveryResult]) -> None:
         request = pb.FinishDeliveriesRequest(attachment=self.node.attachment, results=results)
         if not await self._shortcut.send(request, self.lease / 4):
-            await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
+            await self.calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
     def _blocked_error(self, error: HedgerowError, since: float, problem: str) -> HedgerowError:
         """Replaces an error whose cause is that this process was blocked."""
-        return self._calls.blocks.blocked_error(since, error.code, problem, minimum=self.lease / 4) or error
+        return self.calls.blocks.blocked_error(since, error.code, problem, minimum=self.lease / 4) or error
 
     def _on_error(self, error: HedgerowError) -> None:
         if error.code == "claim_lost":

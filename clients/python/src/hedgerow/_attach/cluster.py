@@ -11,10 +11,12 @@ from functools import partial
 from typing import Any
 
 from .._arguments import Seconds, check_callable, check_count, check_type
+from .._batches.iterators import Stream
 from .._cluster import Cluster, _for_threads
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import HandlerReply
+from .._messages.handler import DeliveredStream, StreamReplies, check_stream_handlers, serve_blocking
 from .._runtime.fork import is_forked
 from .._runtime.loop_thread import call_in_thread
 from .._runtime.threads import has_greenlets
@@ -31,7 +33,7 @@ from .runners import ThreadRunner
 from .sigterm import handling_sigterm
 from .step_handlers import StepHandler, step_handlers_of
 from .thread_pool import ThreadPool
-from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
+from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owned, OwnedChange, StreamContext, Term
 
 _HANDLER_START_DELAY = 0.05
 """Seconds from the return of `attach` to the first handler, in which the program stores the client in its variable."""
@@ -43,6 +45,8 @@ def attach(
     on_send: Callable[[bytes, LeaderMessage[threading.Event]], HandlerReply] | None = None,
     on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
     on_key: Callable[[bytes, KeyMessage[threading.Event]], HandlerReply] | None = None,
+    on_stream: Callable[[Stream[bytes], LeaderStreamContext[threading.Event]], StreamReplies] | None = None,
+    on_stream_broadcast: Callable[[Stream[bytes], StreamContext[threading.Event]], StreamReplies] | None = None,
     actors: Iterable[type] | None = None,
     key_states: Mapping[str, KeyState[Any, threading.Event]] | None = None,
     on_gap: Callable[[], object] | None = None,
@@ -73,6 +77,11 @@ def attach(
         on_send: Handles the messages to the leader. Its context is also the leader's fence.
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
+        on_stream: Handles the streams to the leader. It gets an iterator of the messages, which raises if the stream
+            fails, and a context that is also the leader's fence. It yields its replies, or returns an iterable or None.
+            Raises `not_supported` at a node before 0.7.0.
+        on_stream_broadcast: Handles the streams to all members in the same way. Each attached process gets them, and
+            the sender gets the replies of a node's oldest process.
         actors: The classes with `@hedgerow.actor` whose methods this process runs. The rules of `key_states` apply.
         key_states: The handlers of keys with a stored state and an alarm, by prefix. Such keys never reach `on_key`.
             Raises `not_found` unless the cluster has each prefix, as by the nodes' `--state-prefix`, and
@@ -85,17 +94,28 @@ def attach(
         max_handler_threads: Further handlers wait while so many run. A message then fails shortly before its timeout,
             and an alarm is postponed at no cost of an attempt. But each function, such as `on_broadcast` or a prefix's
             `on_alarm`, may always use a quarter as many threads, rounded up. So none stops another. Only with 1 do all
-            handlers run in turn. Tasks have their own threads.
+            handlers run in turn. Tasks and handlers of streams have their own threads.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
+    stream_handlers = given(on_stream=on_stream, on_stream_broadcast=on_stream_broadcast)
+    check_stream_handlers(is_async=False, **stream_handlers)
     steps = step_handlers_of(key_states, actors, is_async=False)
     check_count(1, max_handler_threads=max_handler_threads)
     check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
     wait = attach_wait_of(attach_timeout, background)
     node = AttachedCluster(
-        connection, timeout, wait, max_handler_threads, handlers, steps, on_gap, on_ephemeral_lost, close_on_signal
+        connection,
+        timeout,
+        wait,
+        max_handler_threads,
+        handlers,
+        stream_handlers,
+        steps,
+        on_gap,
+        on_ephemeral_lost,
+        close_on_signal,
     )
     node._attach()
     return node
@@ -122,7 +142,8 @@ class AttachedCluster(Cluster):
         timeout: Seconds,
         attach_timeout: AttachWait,
         max_handler_threads: int,
-        handlers: dict[str, Callable[[bytes, Any], object]],
+        handlers: dict[str, Callable[[Any, Any], object]],
+        stream_handlers: Mapping[str, Callable[[Stream[bytes], Any], StreamReplies]],
         step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
@@ -131,6 +152,7 @@ class AttachedCluster(Cluster):
         self._runner = ThreadRunner(max_handler_threads)
         self._pool = ThreadPool()
         """Threads of tasks and observers. It has no limit, since a task may run for as long as its grant."""
+        handlers = handlers | {name: partial(self._serve_stream, each) for name, each in stream_handlers.items()}
         super().__init__(
             AsyncAttachedCluster(
                 connection,
@@ -313,6 +335,11 @@ class AttachedCluster(Cluster):
             self._close()
             raise
         loop.call_soon_threadsafe(Timer, _HANDLER_START_DELAY, self._async._process.start_handlers)
+
+    def _serve_stream(
+        self, handler: Callable[[Stream[bytes], Any], StreamReplies], stream: DeliveredStream, context: object
+    ) -> None:
+        serve_blocking(handler, self._loop, stream, context)
 
     async def _call_in_thread(self, function: Callable[..., object], *arguments: object) -> None:
         await call_in_thread(self._start_work, self._marking_worker()(partial(function, *arguments)))

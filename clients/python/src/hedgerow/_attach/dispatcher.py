@@ -42,7 +42,7 @@ class Dispatcher:
     def accept(self, attachment: Attachment, delivery: pb.Delivery) -> None:
         kind, grant = delivery.kind, None
         handler = None if self._is_closed else self._handler_of(delivery)
-        if kind != pb.DeliveryKind.BROADCAST:
+        if kind not in (pb.DeliveryKind.BROADCAST, pb.DeliveryKind.STREAM_BROADCAST):
             grant = attachment.grants.get(delivery.shard if kind == pb.DeliveryKind.KEY else LEADERSHIP)
             if grant is None or grant.token != delivery.token:
                 handler = None
@@ -96,12 +96,12 @@ class Dispatcher:
             call.cancel = self._runner.start(invoke, partial(self._finish, call), call.kind, call.max_wait)
 
     def _interrupt(self, call: HandlerCall) -> None:
-        if call.grant is None:
+        if call.delivery.kind == pb.DeliveryKind.BROADCAST:
             return  # a broadcast is handled even if its sender has left
         if call.cancel is None:
             self._unannounced.discard(call)
             self._finish(call, None, None)
-        elif call.has_started and call.grant.lost.is_set():
+        elif call.has_started and call.grant is not None and call.grant.lost.is_set():
             call.cancel_after(min(_CANCEL_DELAY, call.grant.lease.remaining()))
         else:
             call.cancel()

@@ -13,6 +13,7 @@ from .._errors import HedgerowError, message_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._log import logger
+from .._messages.handler import DeliveredStream
 from .._rejected import rejection_of
 from .._runtime.callbacks import is_interruption, log_failure
 from .._runtime.clock import now
@@ -23,7 +24,7 @@ from .attachment import Attachment
 from .grant import Grant
 from .result_sender import Outcome, StepReply
 from .runners import HandlerKind, NoThreadError
-from .types import KeyMessage, LeaderMessage, Message
+from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, StreamContext
 
 _MAX_FAILURE_LENGTH = 500
 """Maximum characters of a handler's error for its sender. The log has the whole error."""
@@ -48,7 +49,7 @@ def current_callers(node: object) -> str | None:
 
 
 class HandlerCall:
-    """`grant` is None for a broadcast. `on_lost` is called once when `lost` is set, until `finish`."""
+    """`grant` is None for a delivery to all members. `on_lost` is called once when `lost` is set, until `finish`."""
 
     def __init__(
         self,
@@ -71,12 +72,13 @@ class HandlerCall:
         self._on_lost = on_lost
         self._source = source = attachment.ended if grant is None else grant.lost
         self.lost = Signal(lambda: source.reason, source.expiry_checks)
-        self._deadline = now() + delivery.timeout_ms / 1000
+        timeout = delivery.timeout_ms / 1000 if delivery.stream is None else math.inf
+        self._deadline = now() + timeout
         self._start_by = self._deadline
         if self._is_alarm:
-            wait = max(_MIN_ALARM_WAIT, _ALARM_WAIT_SHARE * delivery.timeout_ms / 1000)
+            wait = max(_MIN_ALARM_WAIT, _ALARM_WAIT_SHARE * timeout)
             self._start_by = min(self._deadline, now() + wait)
-        self._timer = Timer(delivery.timeout_ms / 1000, self._time_out)
+        self._timer = Timer(timeout, self._time_out) if delivery.stream is None else None
         source.add_listener(self._follow_source)
         if grant is not None:
             grant.retain()
@@ -89,7 +91,7 @@ class HandlerCall:
     @property
     def kind(self) -> HandlerKind:
         if (step := self.delivery.step) is None:
-            return HandlerKind(self._handler.name, is_alarm=False)
+            return HandlerKind(self._handler.name, is_alarm=False, is_stream=self.delivery.stream is not None)
         return HandlerKind(f"{'on_alarm' if step.is_alarm else 'on_message'} of {step.prefix}", step.is_alarm)
 
     @property
@@ -106,7 +108,7 @@ class HandlerCall:
 
     def cancel_after(self, seconds: float) -> None:
         if self.cancel is not None:
-            self._timer.cancel()
+            self._cancel_timer()
             self._timer = Timer(seconds, self.cancel)
 
     def invoke(self, lost: Any) -> object:
@@ -117,6 +119,8 @@ class HandlerCall:
         _current.set(self)
         if delivery.traceparent:
             context.attach(propagate.extract({"traceparent": delivery.traceparent, "tracestate": delivery.tracestate}))
+        if delivery.stream is not None:
+            return self._invoke_stream(delivery.stream, lost)
         fields = (delivery.id, delivery.attempt, delivery.from_, timeout, self.node)
         message: Message[Any]
         if grant is None:
@@ -130,11 +134,27 @@ class HandlerCall:
 
     def finish(self, reply: object, error: BaseException | None) -> None:
         self.has_ended, self.cancel = True, None
-        self._timer.cancel()
+        self._cancel_timer()
         self._source.remove_listener(self._follow_source)
         self.attachment.results.add(self.delivery.number, self._outcome_of(reply, error))
         if self.grant is not None:
             self.grant.release()
+
+    def _invoke_stream(self, stream: pb.DeliveredStream, lost: Any) -> object:
+        attachment, grant, metadata = self.attachment, self.grant, dict(stream.metadata)
+        fields = (metadata.get("id", self.delivery.id), metadata, self.delivery.from_, self.node)
+        stream_context: StreamContext[Any] = (
+            StreamContext(lost, *fields)
+            if grant is None
+            else LeaderStreamContext(grant.name, grant.token, lost, *fields)
+        )
+        self.has_started = True
+        delivered = DeliveredStream(attachment.calls, stream.id, attachment.node.max_message_bytes, self.lost)
+        return self._handler.function(delivered, stream_context)
+
+    def _cancel_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
 
     def _follow_source(self) -> None:
         if reason := self._source.reason:
@@ -162,12 +182,12 @@ class HandlerCall:
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
         rejection = rejection_of(error)
-        if rejection and self.delivery.kind != pb.DeliveryKind.BROADCAST and not self._is_alarm:
+        if rejection and self.delivery.kind in (pb.DeliveryKind.SEND, pb.DeliveryKind.KEY) and not self._is_alarm:
             return rejection
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):
             return f"{self._name} was canceled: {reason.message}"
-        if reason is None or not is_interruption(error):
+        if reason is None or not (error is reason or is_interruption(error)):
             log_failure(f"{self._name} failed", error)
         return message_of(error)[:_MAX_FAILURE_LENGTH]
 

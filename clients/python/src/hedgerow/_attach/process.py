@@ -284,7 +284,7 @@ class AttachedProcess:
             raise HedgerowError(
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
-        if problem_of_node := ignored_option_of(node, self._step_handlers):
+        if problem_of_node := ignored_option_of(node, self._step_handlers) or self._roles.ignored_role_of(node):
             await self._detach_unused(node)  # before a renewal could offer the node a role
             raise HedgerowError("not_supported", f"{self._connection.address} {problem_of_node}: update the node")
         self._connection.set_attachment(node.attachment)

@@ -12,7 +12,11 @@ from .handler_call import Handler
 
 Role = Literal["leads", "owns"]
 
-_HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {pb.DeliveryKind.SEND: "leads", pb.DeliveryKind.KEY: "owns"}
+_HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {
+    pb.DeliveryKind.STREAM: "leads",
+    pb.DeliveryKind.SEND: "leads",
+    pb.DeliveryKind.KEY: "owns",
+}
 _UNUSED_WARNINGS: Mapping[Role, str] = {
     "leads": "is_leader is false, since this process has no work for a leader: pass on_send, or call while_leader",
     "owns": "owned returns None, since this process has no work for keys: pass on_key, or call observe_owned",
@@ -49,7 +53,7 @@ class Roles:
         leads = bool(self._users["leads"] and node.leader_lock)
         owns = bool(self._users["owns"] and node.shards)
         handles_send = leads and pb.DeliveryKind.SEND in self._handlers
-        has_leader_task = leads and self._users["leads"] > (1 if handles_send else 0)
+        has_leader_task = leads and self._users["leads"] > (1 if "leads" in self._handler_names else 0)
         return pb.ProcessRoles(
             leads=leads,
             owns=owns,
@@ -57,7 +61,16 @@ class Roles:
             handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
             handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
             has_leader_task=has_leader_task or None,
+            handles_stream=(leads and pb.DeliveryKind.STREAM in self._handlers) or None,
+            handles_stream_broadcast=pb.DeliveryKind.STREAM_BROADCAST in self._handlers or None,
         )
+
+    def ignored_role_of(self, node: pb.AttachResponse) -> str | None:
+        """Continues a sentence about an older node that would ignore a handler of streams."""
+        for kind in pb.DeliveryKind.STREAM, pb.DeliveryKind.STREAM_BROADCAST:
+            if kind in self._handlers and not node.relays_streams:
+                return f"has a release before 0.7.0, which never calls {self._handlers[kind].name}"
+        return None
 
     def unsupported_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:
         """The error of work that needs a role which the node cannot give."""
@@ -70,7 +83,7 @@ class Roles:
 
     def unsupported_errors(self, node: pb.AttachResponse) -> Iterator[HedgerowError]:
         """The same for all present work."""
-        for role in _HANDLER_ROLES.values():
+        for role in dict.fromkeys(_HANDLER_ROLES.values()):
             what = self._handler_names.get(role, "a task")
             if self._users[role] and (error := self.unsupported_error(node, role, what)):
                 yield error

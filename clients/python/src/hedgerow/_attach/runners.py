@@ -25,6 +25,7 @@ class HandlerKind(NamedTuple):
 
     name: str
     is_alarm: bool
+    is_stream: bool = False
 
 
 class NoThreadError(Exception):
@@ -45,13 +46,14 @@ class HandlerRunner(Protocol):
 
 
 class ThreadRunner:
-    """Under gevent each handler is a greenlet, and `limit` does not apply."""
+    """Under gevent each handler is a greenlet, and `limit` does not apply. It never applies to streams."""
 
     def __init__(self, limit: int) -> None:
         self._pool = ThreadPool(limit)
+        self._stream_pool = ThreadPool()
         self._limit = math.inf if has_greenlets() else limit
         self._open = 0
-        """Number of functions that run or wait."""
+        """Number of functions that run or wait, without the handlers of streams."""
         self._warn_at = {False: -math.inf, True: -math.inf}
         """Times of the next warnings, by `is_alarm`."""
         self._start_greenlet = work_starter() if has_greenlets() else None
@@ -66,13 +68,13 @@ class ThreadRunner:
         self, function: Callable[[], object], on_end: OnEnd, kind: HandlerKind, max_wait: float
     ) -> Callable[[], object]:
         def end(result: object, error: BaseException | None) -> None:
-            self._open -= 1
+            self._open -= slots
             if timer is not None:
                 timer.cancel()
             on_end(result, error)
 
         def give_up() -> None:
-            if self._pool.withdraw(work, kind.name):
+            if pool.withdraw(work, kind.name):
                 end(None, self._no_thread_error(kind))
 
         def work() -> None:
@@ -86,20 +88,22 @@ class ThreadRunner:
                 self._report_soon(loop)
 
         def cancel() -> None:
-            if self._pool.withdraw(work, kind.name):
+            if pool.withdraw(work, kind.name):
                 loop.call_soon(end, None, asyncio.CancelledError())
 
         loop = asyncio.get_running_loop()
-        self._open += 1
+        pool, slots = (self._stream_pool, 0) if kind.is_stream else (self._pool, 1)
+        self._open += slots
         timer = Timer(max_wait, give_up) if self._open > self._limit and max_wait < math.inf else None
         if self._start_greenlet is not None:
             self._start_greenlet(work)
             return lambda: None
-        self._pool.submit(work, kind.name)
+        pool.submit(work, kind.name)
         return cancel
 
     def close(self) -> None:
         self._pool.close()
+        self._stream_pool.close()
 
     def _no_thread_error(self, kind: HandlerKind) -> NoThreadError:
         other_fix = "lower max_concurrent_alarms" if kind.is_alarm else "let fewer handlers wait for other messages"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, overload
 
@@ -31,9 +32,13 @@ class _NodeProperty:
     """A property whose type depends on the type of the message's event."""
 
     @overload
-    def __get__(self, message: Message[threading.Event], owner: object) -> AttachedCluster: ...
+    def __get__(
+        self, message: Message[threading.Event] | StreamContext[threading.Event], owner: object
+    ) -> AttachedCluster: ...
     @overload
-    def __get__(self, message: Message[asyncio.Event], owner: object) -> AsyncAttachedCluster: ...
+    def __get__(
+        self, message: Message[asyncio.Event] | StreamContext[asyncio.Event], owner: object
+    ) -> AsyncAttachedCluster: ...
     def __get__(self, message: Any, owner: object) -> Any:
         return self if message is None else message._node
 
@@ -71,6 +76,35 @@ class LeaderMessage(Message[Event], Term[Event]):
 @dataclass(frozen=True)
 class KeyMessage(Message[Event], Owned[Event]):
     """The context of a message to the owner of a key. For work that outlasts the handler, call `node.owned(key)`."""
+
+
+@dataclass(frozen=True)
+class StreamContext(Generic[Event]):
+    """The context of a stream. In asyncio its type is `StreamContext[asyncio.Event]`."""
+
+    lost: Event
+    """Set when the sender has left, and when the process loses the leadership or its attachment."""
+    id: str
+    """The `id` of the metadata. All members of a stream see the same id."""
+    metadata: Mapping[str, str] = field(hash=False)
+    """The sender's data for the handler."""
+    sender: str
+    """Address of the node that has opened the stream."""
+    _node: object = field(repr=False, compare=False)
+
+    node = _NodeProperty()
+    """The client that has received the stream."""
+
+
+@dataclass(frozen=True)
+class LeaderStreamContext(StreamContext[Event], Term[Event]):
+    """The context of a stream to the leader. Pass it to a write as `fence`, which raises `fenced` after the term.
+
+    Example:
+        def on_stream(messages: Iterator[bytes], context: hedgerow.LeaderStreamContext) -> Iterator[str]:
+            for message in messages:
+                yield context.node.put("last-order", message.decode(), fence=context).version
+    """
 
 
 @dataclass(frozen=True, slots=True)

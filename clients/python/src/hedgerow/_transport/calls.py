@@ -71,6 +71,8 @@ class _Call(Generic[Request, Response]):
     idempotency: Idempotency
     deadline: float
     is_write: bool = False
+    wait: float = 0
+    """Seconds for which a healthy node may hold the request."""
     needs_valid_until: bool = False
     """True before a write's first attempt, and after `expired`. All other attempts keep the time of the first."""
     pause: float | None = None
@@ -85,7 +87,7 @@ class _Call(Generic[Request, Response]):
 
     def hedge_time(self, time: float) -> float:
         """Time of the hedge after a request of this time. Infinite if no time is left for a hedge."""
-        time += min(share_of(self.deadline - time), _MAX_WRITE_ATTEMPT if self.is_write else math.inf)
+        time += min(share_of(self.deadline - time, self.wait), _MAX_WRITE_ATTEMPT if self.is_write else math.inf)
         return time if time + _MIN_RETRY < self.deadline else math.inf
 
 
@@ -94,6 +96,8 @@ class Calls:
 
     def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
         self.timeout = seconds_of("timeout", timeout, maximum=MAX_DURATION)
+        self.closing = Signal()
+        """Set before `close` waits for the calls in progress. Its listeners may start last calls."""
         self.closed = Signal()
         self.blocks = BlockMeter()
         self.connection = connections[0]
@@ -113,9 +117,12 @@ class Calls:
         request: Request,
         idempotency: Idempotency,
         timeout: Seconds | None = None,
+        wait: float = 0,
     ) -> Response:
-        """Repeats the call until its timeout, where that is safe."""
-        return await self._complete(self._new_call(method, request, idempotency, timeout))
+        """Repeats the call until its timeout, where that is safe. No node counts as silent within `wait` seconds."""
+        call = self._new_call(method, request, idempotency, timeout)
+        call.wait = wait
+        return await self._complete(call)
 
     def call_blocking(
         self,
@@ -155,6 +162,13 @@ class Calls:
         task = asyncio.create_task(work, context=context)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
+        return task
+
+    def start_awaited_task(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Starts a task for which `close` waits as for a call."""
+        task = self.start_task(work)
+        self.in_progress.add(task)
+        task.add_done_callback(self.in_progress.discard)
         return task
 
     def has_called(self) -> bool:
@@ -202,6 +216,7 @@ class Calls:
         return max(error.retry_delay, 0 if backoff_step < 0 else backoff(backoff_step, FIRST_PAUSE, LONGEST_PAUSE))
 
     async def close(self) -> None:
+        self.closing.abort(closed_error())
         deadline = now() + _DRAIN_TIMEOUT
         while self.in_progress and now() < deadline:
             await sleep(CLOSE_POLL)
@@ -277,7 +292,9 @@ class Calls:
         remaining = max(0.001, call.deadline - now())
         if call.idempotency == "at_most_once":
             return remaining
-        timeout = share_of(remaining) if type(call.request) in _ORDER_DEPENDENT else self.attempt_timeout(remaining)
+        if type(call.request) in _ORDER_DEPENDENT:
+            return share_of(remaining)
+        timeout = self.attempt_timeout(remaining, call.wait)
         return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
 
     def _accept(self, call: _Call[Any, Response], response: Response) -> Response:

@@ -126,6 +126,8 @@ def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> He
         return None
     current = detail.current if detail.has_field("current") else None
     error = HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
+    if detail.lost is not None:
+        error.lost = range(detail.lost.from_, detail.lost.to)
     if isinstance(error, RejectedError) and detail.rejection is not None:
         error.rejection = Rejection(detail.rejection.code, detail.rejection.text)
     return error

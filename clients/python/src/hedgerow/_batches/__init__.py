@@ -1,0 +1,1 @@
+"""Batches of records or messages, between a program and the calls that carry them."""

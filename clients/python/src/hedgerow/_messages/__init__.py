@@ -1,0 +1,1 @@
+"""Streams of messages to the leader or to all members, and the replies of a broadcast."""

@@ -1,0 +1,1 @@
+"""Spill stores: records in the memory and on the disks of the cluster."""

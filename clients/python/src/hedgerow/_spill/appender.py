@@ -1,0 +1,193 @@
+"""The loop's side of a writer: it sends the batches, each exactly once."""
+
+import asyncio
+import weakref
+
+from .._batches.byte_batch import BatchBuffer
+from .._errors import HedgerowError, closed_error
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import logger
+from .._runtime.clock import now
+from .._runtime.fork import check_process
+from .._runtime.timers import sleep
+from .._runtime.wakeup import call_on_loop
+from .._transport.service import Service
+from .remote_store import RemoteStore
+
+
+class Appender:
+    """One batch is in flight, or has failed, while `buffer` fills.
+
+    Tasks of its own send and close, and the program's calls only wait for them. So canceling a call changes nothing.
+    """
+
+    def __init__(self, store: RemoteStore) -> None:
+        check_process()
+        store.closed.raise_if_set()
+        store.calls.closing.raise_if_set()
+        self.buffer = BatchBuffer(store.max_record_bytes)
+        self._loop = asyncio.get_running_loop()
+        self.has_ended = False
+        self._store = store
+        self._number = 0
+        """The node's number of this writer. 0 before the first call."""
+        self._stored = 0
+        """Number of the records that the node has confirmed."""
+        self._batch, self._batch_length = pb.ByteBatch(), 0
+        """The records that have left the buffer, and are not confirmed. They never change."""
+        self._called_at = store.used_at
+        self._sending: asyncio.Task[None] | None = None
+        self._failure: HedgerowError | None = None
+        """The error of the last request."""
+        self._must_report = False
+        """Whether the next call of the program gets `_failure`, instead of sending the batch again."""
+        self._closing: asyncio.Task[None] | None = None
+        self._close_error: HedgerowError | None = None
+        self._close_callers = 0
+        self._keeping_alive = store.calls.start_task(self._keep_alive())
+        store.flushes[self.flush] = None
+        store.closed.add_listener(self._end)
+        store.calls.closing.add_listener(self._start_close)
+
+    def close_with(self, writer: object) -> None:
+        """Closes in the background when the program drops its writer, as a file does."""
+        weakref.finalize(writer, call_on_loop, self._loop, self._start_close).atexit = False
+
+    async def make_space(self, size: int) -> None:
+        """Called when the buffer has refused a record of this size. Raises if it will never take the record."""
+        self._check_open()
+        if size > (limit := self._store.max_record_bytes):
+            fix = "split it, or raise the store's limits"
+            raise HedgerowError("too_large", f"the record has {size} bytes, and the store takes {limit}: {fix}")
+        while not self.buffer.has_space(size):
+            if self._batch_length or self._is_sending:
+                await self._finish_batch()
+            else:
+                self._start_sending(must_report=True)
+                await asyncio.sleep(0)  # the request leaves before the program fills the buffer again
+            self._check_open()
+
+    async def flush_open(self) -> None:
+        self._check_open()
+        await self.flush()
+
+    async def flush(self) -> None:
+        """Stores the records that were appended until now."""
+        target = self._stored + self._unstored
+        while self._stored < target:
+            if self.has_ended:  # without these records
+                self._check_open()
+            await self._finish_batch()
+
+    async def close(self) -> None:
+        """Waits for the end. `raise_close_error` has its outcome."""
+        if not self.has_ended:
+            check_process()
+            self._close_callers += 1
+            try:
+                await asyncio.wait([self._start_close()])
+            finally:
+                self._close_callers -= 1
+
+    def raise_close_error(self) -> None:
+        """Raises once. Any thread may call it."""
+        error, self._close_error = self._close_error, None
+        if error is not None:
+            raise error
+
+    def _check_open(self) -> None:
+        check_process()
+        if self.buffer.is_closed:
+            self._store.closed.raise_if_set()
+            self._store.calls.closing.raise_if_set()
+            raise HedgerowError("not_found", "the writer is closed: create another with writer()")
+
+    @property
+    def _unstored(self) -> int:
+        return self._batch_length + len(self.buffer)
+
+    @property
+    def _is_sending(self) -> bool:
+        return self._sending is not None and not self._sending.done()
+
+    async def _finish_batch(self) -> None:
+        """Waits for the request in flight, or else sends one. Raises its error."""
+        if self._is_sending or not (self._must_report and self._failure):
+            await asyncio.wait([self._start_sending(must_report=False)])
+        if self._failure is not None:
+            self._must_report = False
+            self._store.closed.raise_if_set()
+            raise self._failure.copy()
+
+    def _start_sending(self, *, must_report: bool) -> asyncio.Task[None]:
+        """Sends the failed batch again, or the next one, unless a request is in flight."""
+        if self._sending is None or self._sending.done():
+            if not self._batch_length:
+                self._batch, self._batch_length = self.buffer.take()
+                self._must_report = must_report
+            self._sending = self._store.calls.start_task(self._send())
+        return self._sending
+
+    async def _send(self) -> None:
+        store = self._store
+        try:
+            needs_number = not self._number
+            if needs_number:
+                request = pb.SpillAppendRequest(handle=store.handle)
+                self._number = (await store.transfer(Service.spill_append, request)).writer
+            if self._batch_length or not needs_number:
+                request = pb.SpillAppendRequest(
+                    handle=store.handle, writer=self._number, first=self._stored, records=self._batch
+                )
+                await store.transfer(Service.spill_append, request)
+        except HedgerowError as error:
+            self._failure = error
+        except BaseException:
+            self._failure = closed_error()
+            raise
+        else:
+            self._stored += self._batch_length
+            self._batch, self._batch_length, self._failure = pb.ByteBatch(), 0, None
+        finally:
+            self._called_at = now()
+
+    async def _keep_alive(self) -> None:
+        """Its failures are silent, since the program's next call meets the same error."""
+        while True:
+            if (delay := self._called_at + self._store.keep_alive_interval - now()) > 0:
+                await sleep(delay)
+            else:
+                await asyncio.wait([self._start_sending(must_report=False)])
+
+    def _start_close(self) -> asyncio.Task[None]:
+        self.buffer.close()
+        if self._closing is None:
+            self._closing = self._store.calls.start_awaited_task(self._close())
+        return self._closing
+
+    async def _close(self) -> None:
+        self._must_report = False  # a failed batch gets a last attempt
+        cause = closed_error()
+        try:
+            await self.flush()
+        except HedgerowError as error:
+            cause = error
+        finally:
+            if self._unstored and not self._store.closed.is_set():
+                problem = f"{self._unstored} records may be missing in the spill store {self._store.name!r}"
+                self._close_error = HedgerowError(cause.code, f"{problem}, since {cause.message}")
+                self._close_error.lost = cause.lost
+                if not self._close_callers:
+                    logger.warning("a writer has closed: %s", self._close_error)
+            self._end()
+
+    def _end(self) -> None:
+        self.has_ended = True
+        self.buffer.drop()
+        self._batch, self._batch_length = pb.ByteBatch(), 0
+        self._store.flushes.pop(self.flush, None)
+        self._store.closed.remove_listener(self._end)
+        self._store.calls.closing.remove_listener(self._start_close)
+        self._keeping_alive.cancel()
+        if self._sending is not None:
+            self._sending.cancel()

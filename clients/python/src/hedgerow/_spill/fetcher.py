@@ -1,0 +1,56 @@
+"""The loop's side of one iteration over a spill store."""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+
+from .._batches.byte_batch import offsets_of
+from .._batches.inbox import Inbox, Item, start_inbox
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._transport.service import Service
+from .remote_store import RemoteStore
+from .types import SpillBatch
+
+Convert = Callable[[SpillBatch], Iterator[Item]]
+"""Returns the items that the program gets for a batch."""
+
+
+def whole_batch(batch: SpillBatch) -> Iterator[SpillBatch]:
+    return iter([batch])
+
+
+def start_fetching(store: RemoteStore, start: int, convert: Convert[Item]) -> Inbox[Item]:
+    """Reads from the index `start`, one response ahead of the program."""
+
+    async def fill(inbox: Inbox[Item]) -> None:
+        with store.closed.listening(lambda: inbox.abort(store.closed_error())):
+            async with inbox.filling():
+                await store.flush_writers()
+                await _fetch_all(store, inbox, start, convert)
+                inbox.end()
+                await _keep_alive_until(store, inbox, lambda: inbox.batch_count == 0)
+
+    return start_inbox(store.calls, fill)
+
+
+async def _fetch_all(store: RemoteStore, inbox: Inbox[Item], position: int, convert: Convert[Item]) -> None:
+    end: int | None = None
+    while end is None or position < end:
+        await _keep_alive_until(store, inbox, lambda: inbox.batch_count <= 1)
+        request = pb.SpillFetchRequest(handle=store.handle, from_=position, to=end)
+        response = await store.transfer(Service.spill_fetch, request)
+        end = response.to if end is None else end
+        records = response.records or pb.ByteBatch()
+        batch, remaining = SpillBatch(position, records.values, offsets_of(records)), max(0, end - position)
+        if len(batch) > remaining or (remaining and not batch):
+            problem = f"the response has {len(batch)} of {remaining} remaining records, so no node sent it"
+            raise HedgerowError("outcome_unknown", f"{problem}: check the address")
+        if batch:
+            inbox.add(convert(batch))
+        position += len(batch)
+
+
+async def _keep_alive_until(store: RemoteStore, inbox: Inbox[Item], condition: Callable[[], bool]) -> None:
+    while not await inbox.changed.until(condition, store.keep_alive_interval):
+        with suppress(HedgerowError):  # the next fetch meets the same error
+            await store.find()

@@ -1,0 +1,142 @@
+"""The calls of one spill store, which both forms of the client share."""
+
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+
+from protobuf.wkt import Duration
+
+from .._arguments import Seconds, check_text, check_type, seconds_of
+from .._batches.batch_call import batch_call
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._runtime.clock import now
+from .._runtime.fork import check_process
+from .._runtime.signal import Signal
+from .._transport.calls import Calls
+from .._transport.connection import Method
+from .._transport.service import Request, Response, Service
+from .types import SpillLimits, SpillStats, Tier, TierStats
+
+_HANDLE_PREFIX = "hedgerow-spill:"
+_MIN_TRANSFER_TIMEOUT = 30
+"""Minimum seconds for a call with records. A node waits 10 s for a silent host."""
+_MAX_KEEP_ALIVE_INTERVAL = 10
+"""Maximum seconds between two calls of an open writer or a running iteration."""
+_MIN_EXPIRY, _MAX_EXPIRY = 0.1, 86_400
+
+
+class RemoteStore:
+    """A store by its handle, which any node accepts."""
+
+    def __init__(self, calls: Calls, status: pb.SpillStatus | None) -> None:
+        if status is None or not status.handle:
+            raise HedgerowError("outcome_unknown", "the response has no store, so no node sent it: check the address")
+        self.calls = calls
+        self.name, self.handle, self.max_record_bytes = status.name, status.handle, status.max_record_bytes
+        expiry = _limits_of(status).expiry.total_seconds()
+        self.keep_alive_interval = min(_MAX_KEEP_ALIVE_INTERVAL, expiry / 3) or _MAX_KEEP_ALIVE_INTERVAL
+        self.used_at = now()
+        """Time of the last successful call."""
+        self.flushes: dict[Callable[[], Awaitable[None]], None] = {}
+        """The `flush` of each open writer, oldest first."""
+        self.closed = Signal()
+        self.is_freed = False
+
+    def closed_error(self) -> HedgerowError:
+        return HedgerowError("not_found", f"the spill store {self.name!r} is closed: open a new one with spill()")
+
+    async def flush_writers(self) -> None:
+        self.closed.raise_if_set()
+        for flush in list(self.flushes):
+            if flush in self.flushes:
+                await flush()
+
+    async def transfer(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
+        """Makes a call that carries records."""
+        return await self._call(method, request, max(_MIN_TRANSFER_TIMEOUT, self.calls.timeout))
+
+    async def find(self, timeout: Seconds | None = None) -> pb.SpillStatus:
+        response = await self._call(Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)
+        return response.store or pb.SpillStatus()
+
+    async def stats(self, timeout: Seconds | None) -> SpillStats:
+        timeout = self.calls.timeout_of(timeout)
+        await self.flush_writers()
+        return _stats_of(await self.find(timeout))
+
+    async def close(self) -> None:
+        check_process()
+        self.closed.abort(self.closed_error())
+        if not self.is_freed:
+            await batch_call(self.calls, Service.spill_free, pb.SpillFreeRequest(handle=self.handle))
+            self.is_freed = True
+
+    async def _call(
+        self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None
+    ) -> Response:
+        response = await batch_call(self.calls, method, request, timeout)
+        self.used_at = now()
+        return response
+
+
+async def open_store(
+    calls: Calls,
+    name: str,
+    memory_bytes: int | None,
+    disk_bytes: int | None,
+    expiry: Seconds | None,
+    timeout: Seconds | None,
+) -> RemoteStore:
+    check_text(name=name)
+    if name.startswith(_HANDLE_PREFIX):
+        raise HedgerowError("invalid_argument", "name is the handle of a spill store: pass it to find_spill()")
+    for option, value in ("memory_bytes", memory_bytes), ("disk_bytes", disk_bytes):
+        if value is not None:
+            check_index(option, value)
+    limits = pb.SpillLimits(memory_bytes=memory_bytes, disk_bytes=disk_bytes)
+    if expiry is not None:
+        limits.expiry = Duration.from_timedelta(timedelta(0, seconds_of("expiry", expiry, _MIN_EXPIRY, _MAX_EXPIRY)))
+    response = await batch_call(calls, Service.spill_open, pb.SpillOpenRequest(name=name, limits=limits), timeout)
+    return RemoteStore(calls, response.store)
+
+
+async def find_store(calls: Calls, name_or_handle: str, timeout: Seconds | None) -> RemoteStore:
+    check_text(name_or_handle=name_or_handle)
+    response = await batch_call(calls, Service.spill_find, pb.SpillFindRequest(store=name_or_handle), timeout)
+    return RemoteStore(calls, response.store)
+
+
+def check_index(name: str, value: int) -> None:
+    """Checks a number of bytes or records. A node counts exactly up to 2**53."""
+    check_type(int, **{name: value})
+    if not 0 <= value < 2**53:
+        raise ValueError(f"{name} is {value}: pass 0 to {2**53 - 1}")
+
+
+def _limits_of(status: pb.SpillStatus) -> SpillLimits:
+    limits = status.limits or pb.SpillLimits()
+    return SpillLimits(limits.memory_bytes, limits.disk_bytes, (limits.expiry or Duration()).to_timedelta())
+
+
+def _tier_of(tier: pb.SpillTier | None) -> TierStats:
+    return TierStats(0, 0, 0) if tier is None else TierStats(tier.segments, tier.records, tier.bytes)
+
+
+def _stats_of(status: pb.SpillStatus) -> SpillStats:
+    tiers: dict[Tier, TierStats] = {
+        "local_memory": _tier_of(status.local_memory),
+        "local_disk": _tier_of(status.local_disk),
+        "remote_memory": _tier_of(status.remote_memory),
+        "remote_disk": _tier_of(status.remote_disk),
+    }
+    return SpillStats(
+        records=status.records,
+        bytes=status.bytes,
+        tiers=tiers,
+        lost=status.lost,
+        out_of_reach=status.out_of_reach,
+        memory_used=status.memory_used,
+        disk_used=status.disk_used,
+        limits=_limits_of(status),
+        references=status.references,
+    )

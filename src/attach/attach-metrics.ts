@@ -1,5 +1,6 @@
 import { by, type Family, metrics } from "../observe/families.ts";
 import type { Roles } from "./attachment.ts";
+import type { HandlerKind } from "./handler-failures.ts";
 
 /** Sources of the metrics of a node with `--attach`. */
 export interface MeasuredAttachments {
@@ -7,7 +8,7 @@ export interface MeasuredAttachments {
   readonly roles: readonly Roles[];
   readonly expiredAttachments: number;
   readonly expiredGrants: Readonly<Record<"leader" | "shard", number>>;
-  readonly handlerFailures: Readonly<Record<"send" | "key" | "broadcast", number>>;
+  readonly handlerFailures: Readonly<Record<HandlerKind, number>>;
 }
 
 export function attachMetrics(measured: MeasuredAttachments): Family[] {
@@ -27,5 +28,5 @@ export function attachMetrics(measured: MeasuredAttachments): Family[] {
     counter hedgerow_grants_expired_total ${by("kind", expiredGrants)}
       How often an attached process's leadership (leader) or shard expired before the process released it.
     counter hedgerow_handler_failures_total ${by("kind", handlerFailures)}
-      Messages whose handler failed in an attached process while its sender waited: send, key or broadcast.`;
+      Handlers that failed in an attached process while the sender waited: send, key, broadcast, stream or stream_broadcast.`;
 }

@@ -1,4 +1,5 @@
 import type { MemberInfo } from "../api/members.ts";
+import type { ClientMemory } from "../concurrency/client-memory.ts";
 import type { Log } from "../keys/log.ts";
 import type { Election } from "../leader/election.ts";
 import type { LeaderRotation } from "../leader/leader-rotation.ts";
@@ -27,7 +28,10 @@ export interface AttachNode {
   readonly election: Election | null;
   /** Its members throw `not_supported` without a store. */
   readonly rotation: Pick<LeaderRotation, "onTaskKeepsFailing">;
-  readonly userHandlers: Pick<UserHandlers, "announce" | "spreading">;
+  readonly userHandlers: Pick<UserHandlers, "announce" | "isServed" | "spreading">;
+  readonly clientMemory: ClientMemory;
+  /** Issues ids by which any member finds this node. */
+  readonly forwarder: { newId(): string };
   /** Throws `not_supported` if keys have no owners. */
   readonly owners: Owners;
   /** Address of the known leader; null if none is known. */

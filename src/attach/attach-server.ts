@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { MemberInfo } from "../api/members.ts";
+import { CallGate } from "../concurrency/call-gate.ts";
 import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HandlerSet } from "../gen/hedgerow/v1/peer_pb.ts";
@@ -18,10 +19,13 @@ import { attachedHandlers } from "./attached-handlers.ts";
 import type { TaskFailureCounts } from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
+import { HandlerFailures } from "./handler-failures.ts";
 import { MessageRelay } from "./message-relay.ts";
 import type { OutboxResponse } from "./outbox.ts";
+import { ProcessWaiters } from "./process-waiters.ts";
 import { ProcessStateHandlers } from "./state-handlers.ts";
 import { StepRelay } from "./step-relay.ts";
+import { StreamRelay } from "./stream-relay.ts";
 
 /** Lease of an attachment on a node without a store, in milliseconds. It equals the default lease of a cluster. */
 const NO_STORE_LEASE_MS = 5_000;
@@ -45,15 +49,19 @@ export interface AttachMode {
  * The node's side of `attach`: serves the calls of attached processes.
  *
  * `Attachments` has the processes and their leases. `Grants` passes the leadership and the shards to them, and the
- * `MessageRelay` the messages, also the steps of the `StepRelay`.
+ * `MessageRelay` the messages, also the steps of the `StepRelay`. The `StreamRelay` passes the streams.
  */
 export class AttachServer {
   readonly grants: Grants;
   readonly relay: MessageRelay;
   readonly steps: StepRelay;
+  readonly streams: StreamRelay;
+  readonly handlerFailures: HandlerFailures;
   /** Failures of the tasks of all processes since the node's start. */
   readonly taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
   readonly #attachments: Attachments;
+  readonly #waiters: ProcessWaiters;
+  readonly #inProgress = new CallGate();
   #isStopping = false;
 
   /** All other parts of `node` must exist. */
@@ -73,7 +81,19 @@ export class AttachServer {
     });
     this.#attachments = attachments;
     this.grants = new Grants({ node, runtime, attachments });
-    this.relay = new MessageRelay({ node, runtime, attachments, grants: this.grants });
+    this.handlerFailures = new HandlerFailures(runtime.clock);
+    this.#waiters = new ProcessWaiters(runtime.clock, this.grants);
+    const parts = {
+      node,
+      runtime,
+      attachments,
+      grants: this.grants,
+      waiters: this.#waiters,
+      handlerFailures: this.handlerFailures,
+      inProgress: this.#inProgress,
+    };
+    this.relay = new MessageRelay(parts);
+    this.streams = new StreamRelay(parts);
     this.steps = new StepRelay(this.relay, this.grants);
     node.observe((members) => {
       const list = members.map(memberToWire);
@@ -119,6 +139,7 @@ export class AttachServer {
       shards: sharding?.shards ?? 0,
       shardLockPrefix: sharding === undefined ? "" : new ShardRowNames(lockName).shardPrefix,
       maxMessageBytes: limits?.maxMessageBytes ?? MAX_MESSAGE_BYTES,
+      relaysStreams: true,
       ...(request.stateHandlers !== undefined && { runsSteps: true, checksStateVersions: true }),
     };
   }
@@ -144,6 +165,8 @@ export class AttachServer {
       onSend: roles.handlesSend,
       onBroadcast: roles.handlesBroadcast,
       onKey: roles.handlesKey,
+      onStream: roles.handlesStream === true,
+      onStreamBroadcast: roles.handlesStreamBroadcast === true,
     });
     return this.grants.renew(attachment, request);
   }
@@ -163,7 +186,7 @@ export class AttachServer {
     const { outbox } = this.#attachments.get(request.attachment);
     const responses = outbox.openStream(request, signal);
     outbox.sendMembers(this.node.members().map(memberToWire));
-    this.relay.wakeWaiters();
+    this.#waiters.wakeAll();
     return responses;
   }
 
@@ -181,7 +204,7 @@ export class AttachServer {
   }
 
   onLeaderChange(): void {
-    this.relay.wakeWaiters();
+    this.#waiters.wakeAll();
   }
 
   /** A member that has run without this node, as in a partition, has not sent it its broadcasts. */
@@ -220,9 +243,13 @@ export class AttachServer {
     return Array.from(this.#attachments.all(), (each) => attachedHandlers(each, now));
   }
 
-  /** Whether the process that is active for the leadership handles messages to the leader. */
-  get handlesSend(): boolean {
-    return this.grants.leadership?.active?.roles.handlesSend ?? false;
+  /** Names of the handlers that run only on the leader, in the process that is active for the leadership. */
+  get leaderHandlers(): string[] {
+    const roles = this.grants.leadership?.active?.roles;
+    return trueKeys({
+      onSend: roles?.handlesSend === true,
+      onStream: roles?.handlesStream === true,
+    });
   }
 
   /** Whether that process has a `whileLeader` task. */
@@ -235,7 +262,7 @@ export class AttachServer {
       roles: Array.from(this.#attachments.all(), ({ roles }) => roles),
       expiredAttachments: this.#attachments.expired,
       expiredGrants: this.grants.expired,
-      handlerFailures: this.relay.handlerFailures.counts,
+      handlerFailures: this.handlerFailures.counts,
     });
   }
 
@@ -243,7 +270,7 @@ export class AttachServer {
   async release(): Promise<void> {
     this.#isStopping = true;
     await this.grants.stop();
-    await this.relay.drained(LAST_RESULTS_MS);
+    await this.#inProgress.drained(this.runtime.clock, LAST_RESULTS_MS);
   }
 
   /** Ends all attachments, as the last step of the node's stop. */

@@ -98,9 +98,19 @@ export class Attachment {
     }
     this.#sequence = sequence;
     const { leads, owns, handlesSend, handlesBroadcast, handlesKey } = roles;
+    const { handlesStream = false, handlesStreamBroadcast = false } = roles;
     // Clients before 0.6.0 do not report their tasks. Without a handler, a process leads only for a task.
-    const hasLeaderTask = leads && (roles.hasLeaderTask || !handlesSend);
-    this.#roles = { leads, owns, handlesSend, handlesBroadcast, handlesKey, hasLeaderTask };
+    const hasLeaderTask = leads && (roles.hasLeaderTask || !(handlesSend || handlesStream));
+    this.#roles = {
+      leads,
+      owns,
+      handlesSend,
+      handlesBroadcast,
+      handlesKey,
+      hasLeaderTask,
+      handlesStream,
+      handlesStreamBroadcast,
+    };
     this.#hasHadRole ||= leads || owns;
     this.#renewedAt = this.options.clock.now();
     this.#scheduleExpiry();

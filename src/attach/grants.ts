@@ -143,6 +143,11 @@ export class Grants {
     return listedGrant(this.leadership, this.leadership?.term ?? null);
   }
 
+  /** Whether a grant of the leadership still holds, even if it gets no further messages. */
+  holdsLeadership({ attachment, token }: ListedGrant): boolean {
+    return this.leadership?.ledger.userOf({ shard: 0, token: Number(token) }) === attachment;
+  }
+
   /** The grant under which messages for a shard's keys are delivered; null if there is none. */
   shardGrant(shard: number): ListedGrant | null {
     return listedGrant(this.#shards, this.#shards?.claim(shard) ?? null);

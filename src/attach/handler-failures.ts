@@ -1,21 +1,30 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { messageOf } from "../errors.ts";
 import type { HandlerFailureSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_ERROR_CHARACTERS } from "../messaging/service-bounds.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
 /** Maximum characters of an error in a report, which the dashboard reads every 2 s. */
 const MAX_REPORTED_CHARACTERS = 300;
 
+export type HandlerKind = "send" | "key" | "broadcast" | "stream" | "stream_broadcast";
+
 interface Failure {
-  readonly kind: "send" | "key" | "broadcast";
+  readonly kind: HandlerKind;
   /** Name of the process. */
   readonly process: string;
   readonly error: string;
 }
 
-/** Counts the messages whose handlers have failed in attached processes, and keeps the last error for the dashboard. */
+/** The text of a handler's error that its sender gets. */
+export function failureText(thrown: unknown): string {
+  return messageOf(thrown).slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
+}
+
+/** Counts the messages and streams whose handlers have failed in attached processes, and keeps the last error for the dashboard. */
 export class HandlerFailures {
-  readonly counts = { send: 0, key: 0, broadcast: 0 };
+  readonly counts = { send: 0, key: 0, broadcast: 0, stream: 0, stream_broadcast: 0 };
   #last: { readonly failure: Failure; readonly at: number } | null = null;
 
   constructor(private readonly clock: Clock) {}

@@ -1,30 +1,26 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
-import { CallGate } from "../concurrency/call-gate.ts";
-import { HedgerowError, messageOf, Rejected, rejectedError, type Rejection } from "../errors.ts";
+import type { CallGate } from "../concurrency/call-gate.ts";
+import { HedgerowError, Rejected, rejectedError, type Rejection } from "../errors.ts";
 import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { RelayError } from "../messaging/relay-error.ts";
 import { SECOND_SERVICE_FIX } from "../messaging/second-service.ts";
-import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
+import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
 import { newerStateError } from "../portable/state-version.ts";
-import { onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
-import type { Runtime } from "../runtime/runtime.ts";
 import { versionOfState } from "../states/state-versions.ts";
 import { crashError, noStateHandlerError } from "../states/step-errors.ts";
-import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
-import type { Attachments } from "./attachments.ts";
 import { stopsInOrder } from "./crash-history.ts";
-import type { Grants, ListedGrant } from "./grants.ts";
-import { HandlerFailures } from "./handler-failures.ts";
+import type { ListedGrant } from "./grants.ts";
+import { failureText } from "./handler-failures.ts";
 import type { DeliveryOutcome, DeliveryReply, OutgoingMessage } from "./outbox.ts";
+import { MAX_WAIT_SHARE } from "./process-waiters.ts";
+import type { RelayParts } from "./relay-parts.ts";
 
-/** Share of its timeout for which a message waits for a process. Its sender then still gets the cause in time. */
-const MAX_WAIT_SHARE = 0.9;
 /** Limits of the broadcasts that one process has not finished. Each process has its own, so a slow one stops no other. */
 const MAX_BROADCASTS = { count: SERVICE_BOUNDS.waiting, bytes: SERVICE_BOUNDS.waitingBytes };
 const MIB = 1024 * 1024;
@@ -40,13 +36,6 @@ const EXIT_FAILURE = /^SystemExit(:|$)/;
 const EMPTY = new Uint8Array();
 /** The kind of the messages of each call, in metrics. */
 const KINDS = { send: "send", sendToOwner: "key", broadcast: "broadcast" } as const;
-
-interface MessageRelayOptions {
-  readonly node: AttachNode;
-  readonly runtime: Runtime;
-  readonly attachments: Attachments;
-  readonly grants: Grants;
-}
 
 type WireStep = NonNullable<OutgoingMessage["fields"]["step"]>;
 
@@ -74,23 +63,16 @@ type Handled = Exclude<DeliveryOutcome, { case: "undelivered" | "refused" }>;
  * to the leader and to owners only once their senders have left, since a handler may wait for another message.
  */
 export class MessageRelay {
-  readonly handlerFailures: HandlerFailures;
   readonly #toLeader: Destination;
   readonly #toOwner: Destination;
   readonly #toStateHandler: Destination;
-  readonly #inProgress = new CallGate();
-  /** Functions that continue the messages that wait for a process. */
-  readonly #waiters = new Set<() => void>();
-  /** Whether the next change of the grants will wake the waiters. */
-  #followsGrants = false;
   /** The broadcasts that each process has not finished. */
   readonly #openBroadcasts = new WeakMap<Attachment, { count: number; bytes: number }>();
   /** The process that has each key's alarm. */
   readonly #alarmProcesses = new Map<string, Attachment>();
 
-  constructor(private readonly options: MessageRelayOptions) {
+  constructor(private readonly options: RelayParts) {
     const { node, grants } = options;
-    this.handlerFailures = new HandlerFailures(options.runtime.clock);
     this.#toLeader = {
       what: "send",
       handler: "onSend",
@@ -151,7 +133,7 @@ export class MessageRelay {
   async onBroadcast(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
     const message = this.#messageOf(DeliveryKind.BROADCAST, data, context);
     const sent = this.#broadcastReceivers().map((each) => this.#broadcastTo(each, message));
-    const results = await this.#inProgress.run(() => Promise.allSettled(sent));
+    const results = await this.options.inProgress.run(() => Promise.allSettled(sent));
     let first: Uint8Array | null = null;
     for (const result of results) {
       if (result.status === "rejected") throw new RelayError(HedgerowError.from(result.reason));
@@ -163,16 +145,6 @@ export class MessageRelay {
   /** Tells the processes that they may have missed a broadcast. */
   reportGap(): void {
     for (const { outbox } of this.#broadcastReceivers()) outbox.reportGap();
-  }
-
-  /** Makes the waiting messages look for a process again. Changes of grants do that by themselves. */
-  wakeWaiters(): void {
-    for (const wake of this.#waiters) wake();
-  }
-
-  /** Resolves when no message is in progress, or after `boundMs` milliseconds. */
-  drained(boundMs: number): Promise<void> {
-    return this.#inProgress.drained(this.options.runtime.clock, boundMs);
   }
 
   #keyMessageOf(data: Uint8Array, context: MessageContext & OwnedKey): OutgoingMessage {
@@ -208,7 +180,7 @@ export class MessageRelay {
     const { deadline, signal } = message;
     const timeoutMs = deadline - clock.now();
     const waitsUntil = deadline - (1 - MAX_WAIT_SHARE) * timeoutMs;
-    const leave = this.#inProgress.enter();
+    const leave = this.options.inProgress.enter();
     try {
       for (;;) {
         signal.throwIfAborted();
@@ -249,12 +221,17 @@ export class MessageRelay {
   ): Promise<DeliveryOutcome> {
     const { key = "" } = message.fields;
     this.#alarmProcesses.set(key, attachment);
-    const outcome = await attachment.outbox.deliver(message, token);
+    let outcome: DeliveryOutcome;
+    try {
+      outcome = await attachment.outbox.deliver(message, token);
+      const mayBeClosing = outcome.case === "failure" && !EXIT_FAILURE.test(outcome.value);
+      if (mayBeClosing && attachment.roles.owns && !message.signal.aborted)
+        await sleep(this.options.runtime.clock, CLOSING_MS);
+    } finally {
+      this.#alarmProcesses.delete(key);
+    }
     const failure = outcome.case === "failure" ? outcome.value : null;
     const hasExited = failure !== null && EXIT_FAILURE.test(failure);
-    if (failure !== null && !hasExited && attachment.roles.owns && !message.signal.aborted)
-      await sleep(this.options.runtime.clock, CLOSING_MS);
-    this.#alarmProcesses.delete(key);
     if (outcome.case === "refused" && attachment.roles.owns) {
       const problem = `the process ${JSON.stringify(attachment.process)} has not called the alarm's handler`;
       throw new HedgerowError("overloaded", `${problem}: end the handlers that block it`);
@@ -264,8 +241,8 @@ export class MessageRelay {
     // The end of `asyncio.run` cancels the renewals too, so the process detaches with its roles.
     const hasDied = attachment.detachedAt !== null && attachment.roles.owns;
     if (failure === null || !(hasExited || hasDied)) return outcome;
-    const error = failure.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
-    this.handlerFailures.add({ kind: "key", process: attachment.process, error });
+    const error = failureText(failure);
+    this.options.handlerFailures.add({ kind: "key", process: attachment.process, error });
     throw crashError(error);
   }
 
@@ -306,24 +283,7 @@ export class MessageRelay {
         retryDelayMs: Math.max(1, message.deadline - now),
       });
     }
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = runtime.clock.schedule(until - now, resolve);
-    const unfollow = onAbort(message.signal, resolve);
-    this.#waiters.add(resolve);
-    void this.#followGrants();
-    await promise;
-    this.#waiters.delete(resolve);
-    unfollow();
-    timer.cancel();
-  }
-
-  /** All waiters share one reaction, since a promise keeps its reactions until it settles. */
-  async #followGrants(): Promise<void> {
-    if (this.#followsGrants) return;
-    this.#followsGrants = true;
-    await this.options.grants.changed();
-    this.#followsGrants = false;
-    this.wakeWaiters();
+    await this.options.waiters.wait(until - now, message.signal);
   }
 
   #broadcastReceivers(): Attachment[] {
@@ -369,10 +329,9 @@ export class MessageRelay {
       const thrown = outcome.case === "rejection" ? thrownOf(outcome.value) : outcome.value;
       const canReject = what !== "broadcast" && fields.step?.isAlarm !== true;
       if (thrown instanceof Rejected && canReject) throw rejectedError(thrown);
-      const error =
-        messageOf(thrown).slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
+      const error = failureText(thrown);
       // A handler that obeys its signal reports a failure, too.
-      if (!signal.aborted) this.handlerFailures.add({ kind: KINDS[what], process, error });
+      if (!signal.aborted) this.options.handlerFailures.add({ kind: KINDS[what], process, error });
       throw new HedgerowError("handler_failed", error);
     }
     const problem = `the attached process on ${this.options.node.config.address} ended without a reply`;

@@ -220,7 +220,8 @@ export class Outbox {
       bytes += bytesOf(fields) + OVERHEAD_BYTES;
       if (bytes > RESPONSE_BYTES && taken.length > 0) break;
       this.#unsent.delete(delivery);
-      const timeoutMs = Math.min(Math.max(1, Math.floor(deadline - now)), MAX_DELIVERY_TIMEOUT_MS);
+      const leftMs = Math.min(Math.max(1, Math.floor(deadline - now)), MAX_DELIVERY_TIMEOUT_MS);
+      const timeoutMs = fields.stream === undefined ? leftMs : 0;
       taken.push({ ...fields, number: delivery.number, token: delivery.token, timeoutMs });
     }
     return taken;
@@ -265,8 +266,9 @@ export class Outbox {
   }
 }
 
-/** Counts a state's characters, which is close enough for batches and limits. */
-function bytesOf({ data, step }: OutgoingMessage["fields"]): number {
+/** Counts the characters of a state or of metadata, which is close enough for batches and limits. */
+function bytesOf({ data, step, stream }: OutgoingMessage["fields"]): number {
+  if (stream !== undefined) return JSON.stringify(stream.metadata).length;
   return data.length + (step?.state?.length ?? 0);
 }
 

@@ -19,7 +19,7 @@ const WARN_EVERY_MS = 60_000;
  */
 const SHARES = { watches: 0.65, streams: 0.75, responses: 0.9, requests: 1 } as const;
 
-/** `watches`: the items of feeds. `streams`: also calls that wait. `responses`: all that waits for a client to read it. */
+/** `watches`: the items of feeds. `streams`: also their batches, and calls that wait. `responses`: all that waits for a client to read it. */
 export type MemoryUse = keyof typeof SHARES;
 
 /** The limits from which the budget follows, in bytes. */
@@ -73,7 +73,12 @@ export class ClientMemory {
     // Blocked writes may exceed the budget for some seconds, which must not stop all calls.
     if (use === "requests")
       return this.#total < limit || used.requests < limit * (SHARES.requests - SHARES.responses);
-    return this.#total < limit && used.watches + used.streams < limit * SHARES[use];
+    return this.#total < limit && this.isWithinShare(use);
+  }
+
+  /** Like `hasCapacity`, but ignores requests and responses. So a request that is counted already cannot refuse itself. */
+  isWithinShare(use: "watches" | "streams"): boolean {
+    return this.used.watches + this.used.streams < this.limit * SHARES[use];
   }
 
   /** Whether work waits for memory, or has lacked it within the last `ms` milliseconds. */

@@ -219,7 +219,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
       isWebText(request) ? answerInText(request, server, app.fetch) : app.fetch(request, server),
     stop() {
       ends.stop();
-      api.unsent.stop();
+      api.stop();
     },
   };
 }

@@ -115,7 +115,8 @@ export class ClientListeners implements AsyncDisposable {
     const { config } = this;
     const { clock, logger, names } = this.context;
     const { http, grpc, tokens, services } = this.opened;
-    const api = services.createClientApi(node, clock, config, parts, reportedSettings(config));
+    const settings = reportedSettings(config);
+    const api = services.createClientApi(node, clock, config, parts, settings, tokens);
     this.#dismissal = api.dismissal;
     const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };
     const host = hostname();

@@ -4,11 +4,9 @@ import { interruptedError } from "../rpc/refusals.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { BroadcastReply } from "../api/messages.ts";
-import { FanOut } from "./stream-fan-out.ts";
+import { FanOut, STALL_MS, stalledError } from "./stream-fan-out.ts";
 import { Mailbox } from "./mailbox.ts";
 
-/** Milliseconds after which a member that reads no message is dropped, if other members wait for it. */
-const STALL_MS = 30_000;
 /** Milliseconds within which a stream must reach its member. */
 const OPENING_MS = 10_000;
 
@@ -36,7 +34,7 @@ export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply
     input,
     branches: targets.length,
     stallMs: STALL_MS,
-    onStalled: (index) => members[index]?.abort(stalledError()),
+    onStalled: (index) => members[index]?.abort(stalledError("the member")),
   });
   const { signal } = lifetime;
   const end = (reason: HedgerowError) => {
@@ -62,9 +60,4 @@ export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply
     replies.end("done");
   });
   return replies;
-}
-
-function stalledError(): HedgerowError {
-  const message = `the member read nothing for ${STALL_MS / 1e3} s while the others waited`;
-  return new HedgerowError("timeout", message);
 }

@@ -1,3 +1,4 @@
+import { HedgerowError } from "../errors.ts";
 import type { PeerStreamInput } from "../rpc/port.ts";
 import { checkMessage, iteratorOf, type InputIterator } from "../peers/link/input.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
@@ -8,6 +9,13 @@ type Message = Uint8Array | string;
 /** Maximum messages and bytes by which the fastest branch may be ahead of the slowest. */
 const MAX_AHEAD_MESSAGES = 256;
 const MAX_AHEAD_BYTES = 1024 * 1024;
+/** Milliseconds after which a member or process that reads no message is dropped, if others wait for it. */
+export const STALL_MS = 30_000;
+
+export function stalledError(reader: string): HedgerowError {
+  const message = `${reader} read nothing for ${STALL_MS / 1e3} s while the others waited`;
+  return new HedgerowError("timeout", message);
+}
 
 interface FanOutOptions {
   readonly clock: Clock;

@@ -39,6 +39,17 @@ const BROADCAST_STREAM: Kind = { name: "broadcast", opening: StreamOpeningSchema
 /** Maximum bytes of all names and values in a stream's metadata. */
 const MAX_METADATA_BYTES = 16 * 1024;
 
+/** Throws `too_large`. */
+export function checkMetadata(metadata: Readonly<Record<string, string>>): void {
+  if (Buffer.byteLength(Object.entries(metadata).flat().join("")) <= MAX_METADATA_BYTES) return;
+  throw new HedgerowError("too_large", `metadata: over ${MAX_METADATA_BYTES} bytes, shorten it`);
+}
+
+export interface StreamsOptions extends MessagingOptions {
+  /** Resolves when `onStream` can take a stream. Its error refuses the stream, which the sender may then retry. */
+  readonly beforeStream?: ((signal: AbortSignal) => Promise<unknown> | undefined) | undefined;
+}
+
 /** Called once, when a stream is over: with the reason if it failed, else null. */
 export type OnStreamEnd = (error: HedgerowError | null) => void;
 
@@ -64,7 +75,7 @@ export class Streams {
   /** Streams from other nodes to this one as the leader. */
   readonly #leaderStreams = new Set<ServedStream>();
 
-  constructor(private readonly options: MessagingOptions) {
+  constructor(private readonly options: StreamsOptions) {
     const { onStream, onStreamBroadcast, runtime, logger, shutdown } = options;
     this.#openings = new CallLimiter(runtime.clock, shutdown);
     const { maxStreams: maxAbandoned } = options.limits ?? DEFAULT_STREAM_LIMITS;
@@ -87,7 +98,8 @@ export class Streams {
           stream.signal.addEventListener("abort", () => this.#leaderStreams.delete(stream), {
             once: true,
           });
-          return leader.run(opening, messages, stream);
+          const run = () => leader.run(opening, messages, stream);
+          return options.beforeStream?.(stream.signal)?.then(run) ?? run();
         },
         { check: () => this.#checkLeads(), failure: handlerFailedError },
       ),
@@ -146,9 +158,8 @@ export class Streams {
     const { runtime, self: from } = this.options;
     const given = { ...metadata };
     given.id ||= runtime.random.id();
-    const bytes = Buffer.byteLength(Object.entries(given).flat().join(""));
-    if (bytes <= MAX_METADATA_BYTES) return { metadata: given, from };
-    throw new HedgerowError("too_large", `metadata: over ${MAX_METADATA_BYTES} bytes, shorten it`);
+    checkMetadata(given);
+    return { metadata: given, from };
   }
 
   /** Opens a stream to the leader. The stream stays with this leader, and ends when there is a newer one. */

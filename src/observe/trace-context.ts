@@ -72,6 +72,12 @@ export function inCurrentTrace<T>(run: () => T): () => T {
   return storage === null ? run : storage.bind(run);
 }
 
+/** Like `inCurrentTrace`, for a function that is known only later. */
+export function currentTraceRunner(): <T>(run: () => T) => T {
+  const parents = currentParents();
+  return (run) => withParents(parents, run);
+}
+
 /** Undefined without a `traceparent`. */
 export function traceHeaders(
   traceparent: string | null | undefined,

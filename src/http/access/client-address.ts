@@ -25,6 +25,8 @@ export interface ClientLimits {
   readonly clientTokens?: string | null | undefined;
 }
 
+type IdentityLimits = Pick<ClientLimits, "trustedProxies" | "clientTokenFile" | "clientTokens">;
+
 const ADDRESS = createContextKey("", { description: "IP address of the client" });
 
 /** Stores the client's address in the context for handlers. */
@@ -49,14 +51,18 @@ export function callerOf(
 }
 
 /** Identifies the client of a call, for limits per client: by its token, or by its address if it has no token. */
-export function clientOf(
-  context: HandlerContext,
-  limits: Pick<ClientLimits, "trustedProxies" | "clientTokenFile" | "clientTokens">,
+export function clientOf(context: HandlerContext, limits: IdentityLimits): string {
+  const call = { remoteAddress: clientAddressOf(context), headers: context.requestHeader };
+  return clientOfCall(call, limits);
+}
+
+/** Like `clientOf`, for a unary call. */
+export function clientOfCall(
+  call: Pick<ServedCall, "remoteAddress" | "headers">,
+  limits: IdentityLimits,
 ): string {
-  const { requestHeader } = context;
-  const call = { remoteAddress: clientAddressOf(context), headers: requestHeader };
   const address = callerOf(call, limits);
-  return requiresTokens(limits) ? `${address} ${requestHeader.get("authorization")}` : address;
+  return requiresTokens(limits) ? `${address} ${call.headers?.get("authorization")}` : address;
 }
 
 /** Whether the listeners have checked the token of each call. */
@@ -82,14 +88,19 @@ export class StreamGate {
    * since a caller that does not read keeps the replies in memory. Throws `overloaded`.
    */
   enter(client: string, context: HandlerContext): void {
+    // `openCall` creates all contexts.
+    (context as CallContext).onEnd = this.open(client);
+  }
+
+  /** Counts a stream until the caller calls the returned function. Throws `overloaded`. */
+  open(client: string): () => void {
     const open = this.#open.get(client) ?? 0;
     if (open >= this.maxStreams) {
       const problem = `${open} streams of this client are open already for ${this.purpose}`;
       throw new HedgerowError("overloaded", `${problem}: ${this.fix}`);
     }
     this.#open.set(client, open + 1);
-    // `openCall` creates all contexts.
-    (context as CallContext).onEnd = () => {
+    return () => {
       const left = (this.#open.get(client) ?? 1) - 1;
       if (left > 0) this.#open.set(client, left);
       else this.#open.delete(client);

@@ -39,6 +39,7 @@ import { type PeerRoute, serve, type ServedCall } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../../limits.ts";
+import type { ClientTokens } from "../access/access.ts";
 import {
   callerOf,
   clientAddressOf,
@@ -64,6 +65,8 @@ import { operatorRoutes } from "./operator.ts";
 import { withReservation } from "../reply-reservations.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { spillClose, spillRead, spillStats, spillWrite } from "./spill.ts";
+import { StreamCalls } from "./stream-calls.ts";
+import { StreamTerminator } from "../stream-terminator.ts";
 import { streamGates } from "./stream-gates.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
@@ -89,6 +92,8 @@ export interface ClientApi {
   readonly meterOf?: CallMeters | undefined;
   /** Sends clients away while a stopping node still serves its attached processes. */
   readonly dismissal: Dismissal;
+  /** Ends the streams of OpenStream, and the calls that wait for memory. */
+  stop(): void;
   /** Registers the streams, and the unary methods for gRPC and gRPC-Web. */
   register(router: ConnectRouter): void;
 }
@@ -117,6 +122,7 @@ export function createClientApi(
   limits: ClientLimits = DEFAULT_LIMITS,
   parts: ClientParts,
   settings?: ReportedSettings,
+  tokens: ClientTokens | null = null,
 ): ClientApi {
   const { holds, clientMemory: memory } = parts;
   const calls = callGates(limits.maxCalls);
@@ -132,6 +138,17 @@ export function createClientApi(
     return { ...route, handle };
   };
   const feeds = new FeedCalls(node, clock, limits, parts);
+  const gates = streamGates(limits.maxStreams);
+  const dismissal = new Dismissal((id) => parts.attachServer?.isAttached(id) === true);
+  const ends = new StreamTerminator(tokens, dismissal);
+  const streamCalls = new StreamCalls({
+    node,
+    clock,
+    limits,
+    parts,
+    ends,
+    gate: gates.streamToLeader,
+  });
   const gated = [
     serve(status, async ({ askMembers, askLogTime, askReadiness, askProcesses = false }) => {
       const reporting = parts.processReporter.report(askProcesses); // never rejects
@@ -166,6 +183,7 @@ export function createClientApi(
       await feeds.changeFeed(request, call);
       return {};
     }),
+    ...streamCalls.routes,
     keepHoldRoute(holds),
     ...parts.spillCalls.clientRoutes,
     serve(methods.spillClose, (request) => spillClose(node, request)),
@@ -201,7 +219,7 @@ export function createClientApi(
     spillRead: (request, context) => spillRead(node, request, context),
     spillWrite: (requests, context) => spillWrite(node, requests, context),
   } satisfies Partial<ServiceImpl<typeof HedgerowService>>;
-  const gates = streamGates(limits.maxStreams);
+  const unsent = new UnsentReplies(clock, undefined, memory);
 
   return {
     service: HedgerowService,
@@ -209,9 +227,13 @@ export function createClientApi(
     batches,
     timeoutMs: defaultTimeoutMs,
     calls,
-    unsent: new UnsentReplies(clock, undefined, memory),
+    unsent,
     meterOf: callMeters(memory, clock),
-    dismissal: new Dismissal((id) => parts.attachServer?.isAttached(id) === true),
+    dismissal,
+    stop() {
+      streamCalls.stop();
+      unsent.stop();
+    },
     register(router) {
       for (const { method, handle } of routes) {
         router.rpc(method, async (request, context) => {

@@ -84,7 +84,7 @@ export function createGrpcService(options: GrpcServiceOptions): GrpcServed {
     },
     stop() {
       ends.stop();
-      api.unsent.stop();
+      api.stop();
     },
   };
 }

@@ -36,6 +36,8 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.finishDeliveries,
     methods.detach,
     methods.changeFeed,
+    methods.readStream,
+    methods.closeStream,
     methods.spillClose,
     methods.spillFree,
     methods.status,

@@ -30,6 +30,7 @@ export const UNARY_ROUTES = [
 
 /** Serves the suite's methods in place of a node's client API. */
 export function conformanceApi(clock: Clock): ClientApi {
+  const unsent = new UnsentReplies(clock);
   return {
     service: ConformanceService,
     routes: UNARY_ROUTES,
@@ -37,7 +38,8 @@ export function conformanceApi(clock: Clock): ClientApi {
     timeoutMs: 60_000,
     calls: callGates(Infinity),
     dismissal: new Dismissal(() => false),
-    unsent: new UnsentReplies(clock),
+    unsent,
+    stop: () => unsent.stop(),
     // Registers single methods, as a node does. So the suite's method `Unimplemented` is unknown to the listener.
     register(router) {
       const { method } = ConformanceService;

@@ -1,0 +1,178 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { HedgerowNode } from "../../api/node.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
+import {
+  HedgerowService,
+  type OpenStreamRequest,
+  type OpenStreamResponseSchema,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_MESSAGE_BYTES } from "../../limits.ts";
+import type { StreamEndpoint } from "../../messaging/endpoint/stream-endpoint.ts";
+import { checkMetadata } from "../../messaging/streams.ts";
+import type { ClientParts } from "../../node/core.ts";
+import { currentTraceRunner } from "../../observe/trace-context.ts";
+import { type PeerRoute, type Replies, serve, type ServedCall } from "../../rpc/port.ts";
+import { pathOf, refusedAtStopError, stoppedError } from "../../rpc/server.ts";
+import { anySignal } from "../../runtime/abort.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { type ClientLimits, clientOfCall, type StreamGate } from "../access/client-address.ts";
+import { ATTACHMENT_HEADER } from "../dismissal.ts";
+import type { StreamTerminator } from "../stream-terminator.ts";
+import { SenderStream } from "./sender-stream.ts";
+
+const { openStream, writeStream, readStream, closeStream } = HedgerowService.method;
+
+/** A read and a write of the sender, and of the handler. */
+const CALLS_PER_STREAM = 4;
+
+interface StreamCallsOptions {
+  readonly node: HedgerowNode;
+  readonly clock: Clock;
+  readonly limits: ClientLimits;
+  readonly parts: Pick<ClientParts, "attachServer" | "clientMemory" | "forwarder">;
+  /** Limits each client's open streams. */
+  readonly gate: StreamGate;
+  readonly ends: StreamTerminator;
+}
+
+/** Serves OpenStream, WriteStream, ReadStream and CloseStream, for senders and for the handlers of attached processes. */
+export class StreamCalls {
+  readonly routes: readonly PeerRoute[];
+  readonly #senders = new Map<string, SenderStream>();
+  /** The long polls have their own gate, so they keep out no other call. */
+  readonly #polls: CallGate;
+
+  constructor(private readonly options: StreamCallsOptions) {
+    const { forwarder } = options.parts;
+    const { maxCalls, maxStreams } = options.limits;
+    this.#polls = new CallGate(Math.max(maxCalls, CALLS_PER_STREAM * maxStreams));
+    const byId = { noun: "stream", idOf: ({ stream }: { readonly stream: string }) => stream };
+    const polls = [
+      forwarder.route({
+        ...byId,
+        method: writeStream,
+        handle: async (request, call) => {
+          if (request.end && this.#findHandler(request.stream)) throw handlerEndsError();
+          return await this.#serve(request.stream, (endpoint) => endpoint.write(request, call));
+        },
+      }),
+      forwarder.route({
+        ...byId,
+        method: readStream,
+        handle: async (request, call) =>
+          await this.#serve(request.stream, (endpoint) => endpoint.read(request, call)),
+      }),
+    ];
+    this.routes = [
+      serve(openStream, async (request, call) => this.#open(request, call)),
+      ...polls.map((route) => this.#limited(route)),
+      forwarder.route({
+        ...byId,
+        method: closeStream,
+        handle: async ({ stream }) => {
+          if (this.#findHandler(stream)) throw handlerEndsError();
+          this.#senders.get(stream)?.close();
+          return {};
+        },
+      }),
+    ].map((route) => (route.method === closeStream ? ignoringGone(route) : route));
+  }
+
+  /** Ends all streams, and with them the calls that wait. */
+  stop(): void {
+    this.options.ends.stop();
+    for (const sender of this.#senders.values()) sender.close();
+    this.options.parts.attachServer?.streams.cutAll(stoppedError());
+  }
+
+  #open(
+    request: OpenStreamRequest,
+    call: ServedCall,
+  ): MessageInitShape<typeof OpenStreamResponseSchema> {
+    const { clock, limits, parts, gate, ends } = this.options;
+    checkMetadata(request.metadata);
+    const ended = ends.signalFor(
+      { path: pathOf(openStream), authorization: call.headers?.get("authorization") ?? null },
+      call.headers?.get(ATTACHMENT_HEADER),
+    );
+    if (ended.aborted) throw refusedAtStopError();
+    const stream = parts.forwarder.newId();
+    const maxMessageBytes = limits.maxMessage ?? MAX_MESSAGE_BYTES;
+    const leave = gate.open(clientOfCall(call, limits));
+    const onClosed = () => {
+      this.#senders.delete(stream);
+      leave();
+    };
+    try {
+      const open = this.#openerOf(request);
+      const shared = { clock, memory: parts.clientMemory, maxMessageBytes };
+      this.#senders.set(stream, new SenderStream({ ...shared, open, ended, onClosed }));
+    } catch (error) {
+      leave();
+      throw error;
+    }
+    return { stream, maxMessageBytes };
+  }
+
+  /** The library's stream opens at a later call, but belongs to the trace of OpenStream. */
+  #openerOf({ metadata, members }: OpenStreamRequest) {
+    const { node } = this.options;
+    const inTrace = currentTraceRunner();
+    return (input: Replies, signal: AbortSignal) =>
+      inTrace(() => {
+        if (members === undefined) return node.streamToLeader(input, { metadata, signal });
+        const { skipSelf, onlySendTo } = members;
+        const targets = { skipSelf, ...(onlySendTo.length > 0 && { onlySendTo }) };
+        return node.streamBroadcast(input, { ...targets, metadata, signal });
+      });
+  }
+
+  #serve<Response>(
+    id: string,
+    call: (endpoint: StreamEndpoint) => Promise<Response>,
+  ): Promise<Response> {
+    const sender = this.#senders.get(id);
+    if (sender !== undefined) return sender.serve(call);
+    const handler = this.#findHandler(id);
+    if (handler !== undefined) return call(handler);
+    const problem = "the stream has ended, or got no call for 10 s";
+    throw new HedgerowError("not_found", `${problem}: open a new one`);
+  }
+
+  #findHandler(id: string): StreamEndpoint | undefined {
+    return this.options.parts.attachServer?.streams.find(id);
+  }
+
+  /** Counts a client's call. The stop does not wait for a call that this node has forwarded: its client retries. */
+  #limited({ method, handle }: PeerRoute): PeerRoute {
+    const { stopped } = this.options.ends;
+    return {
+      method,
+      handle: (request, call) =>
+        this.#polls.run(async () => {
+          const { signal, leave } = anySignal(call.signal ?? stopped, stopped);
+          try {
+            return await handle(request, { timeoutMs: call.timeoutMs, signal });
+          } catch (error) {
+            throw stopped.aborted ? refusedAtStopError() : error;
+          } finally {
+            leave();
+          }
+        }),
+    };
+  }
+}
+
+/** Makes a call succeed if its stream has ended with its node. */
+function ignoringGone({ method, handle }: PeerRoute): PeerRoute {
+  const ignore = (error: unknown) => {
+    if (!HedgerowError.is(error, "not_found")) throw error;
+    return {};
+  };
+  return { method, handle: (request, call) => handle(request, call).catch(ignore) };
+}
+
+function handlerEndsError(): HedgerowError {
+  return usageError("a handler cannot end its stream by this call: report the delivery's result");
+}

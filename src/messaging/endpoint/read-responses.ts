@@ -1,0 +1,169 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { BroadcastReply } from "../../api/messages.ts";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import { ConditionVariable } from "../../concurrency/condition-variable.ts";
+import { EventLoopBudget, StreamBudget } from "../../concurrency/event-loop-budget.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { ReadStreamResponseSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { BatchBuilder, MAX_BATCH_BYTES } from "../../rpc/byte-batch.ts";
+import { readyValue } from "../../runtime/ready-value.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { LongPoll } from "./long-poll.ts";
+import { SMALL_BATCH_BYTES } from "./written-messages.ts";
+
+const OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
+/** Bytes of a part beside its messages, address and failure. */
+const PART_BYTES = 32;
+
+export type ReadResponse = MessageInitShape<typeof ReadStreamResponseSchema>;
+
+/** A message, or one member's reply to a stream to all members. */
+export type Incoming = Uint8Array | BroadcastReply;
+
+interface Part {
+  readonly messages: BatchBuilder;
+  failure: HedgerowError | null;
+}
+
+/**
+ * The messages that a client reads, in numbered responses. Keeps the last response for a retry, and gathers the next one
+ * meanwhile. So a lone message leaves at once, and a busy stream gets large batches.
+ */
+export class ReadResponses {
+  readonly #changed: ConditionVariable;
+  /** The parts of the next response, by the member's address. */
+  readonly #parts = new Map<string, Part>();
+  #gatheredBytes = 0;
+  /** Number of the last response. */
+  #sequence = 0n;
+  /** The last response; null once the client has asked for the next one. */
+  #last: { readonly response: ReadResponse; readonly bytes: number } | null = null;
+  /** What follows the gathered parts; null while more may come. */
+  #end: HedgerowError | "done" | null = null;
+  #isCut = false;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly memory: ClientMemory,
+  ) {
+    this.#changed = new ConditionVariable(clock);
+  }
+
+  /** Gathers the source's messages until it ends, or until `cut`. Never rejects. */
+  async drain(source: AsyncIterator<Incoming>): Promise<void> {
+    const budget = new StreamBudget(EventLoopBudget.ofStreams(this.clock));
+    try {
+      while (!this.#isCut) {
+        const asked = source.next();
+        const step = readyValue(asked) ?? (await asked);
+        if (step.done === true) break;
+        const bytes = this.#bytesOf(step.value);
+        while (!this.#fits(bytes)) await this.#changed.wait(Infinity);
+        if (this.#isCut) break;
+        this.#add(step.value);
+        const turn = budget.pass(bytes);
+        if (turn !== undefined) await turn;
+      }
+      if (this.#isCut) await source.return?.();
+      this.#end ??= "done";
+    } catch (error) {
+      this.#end ??= HedgerowError.from(error);
+    }
+    this.#changed.wakeAll();
+  }
+
+  /** Returns the same response to all calls with one number. Throws `conflict` for a number that is over, or too high. */
+  async read(sequence: bigint, poll: LongPoll): Promise<ReadResponse> {
+    for (;;) {
+      if (this.#isCut) return this.#endFields;
+      if (sequence === this.#sequence && this.#last !== null) return this.#last.response;
+      if (sequence !== this.#sequence + 1n) throw this.#orderError(sequence);
+      this.#dropLast();
+      if (this.#parts.size > 0 || this.#end !== null || poll.isOver) return this.#takeResponse();
+      await poll.waitFor(this.#changed);
+    }
+  }
+
+  /** Drops all messages. Every read then gets the error, even after a normal end, which the client may have missed. */
+  cut(error: HedgerowError): void {
+    if (this.#isCut) return;
+    this.#isCut = true;
+    this.#end = error;
+    this.#dropLast();
+    this.memory.release("streams", this.#gatheredBytes);
+    this.#clearParts();
+  }
+
+  /** Bytes by which the next response grows. */
+  #bytesOf(incoming: Incoming): number {
+    if (incoming instanceof Uint8Array) return incoming.length + OFFSET_BYTES;
+    const partBytes = this.#parts.has(incoming.node) ? 0 : PART_BYTES + incoming.node.length;
+    const { length } = "data" in incoming ? incoming.data : incoming.error.message;
+    return partBytes + length + OFFSET_BYTES;
+  }
+
+  /** A node that is short of memory gathers less. */
+  #fits(bytes: number): boolean {
+    const total = this.#gatheredBytes + bytes + PART_BYTES;
+    if (this.#gatheredBytes === 0 || total <= SMALL_BATCH_BYTES) return true;
+    return total <= MAX_BATCH_BYTES && total <= this.memory.streamBytes;
+  }
+
+  #add(incoming: Incoming): void {
+    const bytes = this.#bytesOf(incoming);
+    // The other messages of this turn of the event loop, and the stream's end, share the response.
+    if (this.#parts.size === 0) this.clock.schedule(0, () => this.#changed.wakeAll());
+    if (incoming instanceof Uint8Array) this.#partOf("").messages.add(incoming);
+    else if ("data" in incoming) this.#partOf(incoming.node).messages.add(incoming.data);
+    else this.#partOf(incoming.node).failure = HedgerowError.from(incoming.error);
+    this.#gatheredBytes += bytes;
+    this.memory.take("streams", bytes);
+  }
+
+  #partOf(node: string): Part {
+    let part = this.#parts.get(node);
+    if (part === undefined) {
+      part = { messages: new BatchBuilder(), failure: null };
+      this.#parts.set(node, part);
+    }
+    return part;
+  }
+
+  #takeResponse(): ReadResponse {
+    const parts = Array.from(this.#parts, ([node, { messages, failure }]) => ({
+      node,
+      messages: messages.toWire(),
+      ...failureField(failure),
+    }));
+    const response = { ...this.#endFields, parts };
+    this.#sequence++;
+    this.#last = { response, bytes: this.#gatheredBytes };
+    this.#clearParts();
+    return response;
+  }
+
+  get #endFields() {
+    const end = this.#end;
+    return { end: end !== null, ...failureField(end === "done" ? null : end) };
+  }
+
+  #clearParts(): void {
+    this.#parts.clear();
+    this.#gatheredBytes = 0;
+    this.#changed.wakeAll();
+  }
+
+  #dropLast(): void {
+    this.memory.release("streams", this.#last?.bytes ?? 0);
+    this.#last = null;
+  }
+
+  #orderError(sequence: bigint): HedgerowError {
+    const problem = `response ${sequence} does not follow response ${this.#sequence}`;
+    return new HedgerowError("conflict", `${problem}: ask for each response until you have it`);
+  }
+}
+
+function failureField(error: HedgerowError | null) {
+  return error === null ? {} : { failure: { code: error.code, message: error.message } };
+}

@@ -7,7 +7,7 @@ import type {
 import { HedgerowError } from "../errors.ts";
 import { ForwardService } from "../gen/hedgerow/v1/forward_pb.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";
-import { decodeFast, encodeFast } from "../rpc/plain-codec.ts";
+import { decodeAndKeep, encodeKept } from "../rpc/kept-encoding.ts";
 import {
   type Address,
   type PeerHandler,
@@ -59,8 +59,8 @@ export class CallForwarder {
       const local = this.#localRoutes.get(name);
       // This process has issued no id of that kind.
       if (local === undefined) throw goneError("id", this.options.self);
-      const response = await local.handle(decodeFast(local.method.input, data), call);
-      return { data: encodeFast(local.method.output, response as MessageInitShape<DescMessage>) };
+      const response = await local.handle(decodeAndKeep(local.method.input, data), call);
+      return { data: encodeKept(local.method.output, response as MessageInitShape<DescMessage>) };
     }),
   ];
   /** By the method's name. */
@@ -99,10 +99,10 @@ export class CallForwarder {
     if (!others().includes(address)) throw this.#absentError(noun, address, "is not a member");
     const marginMs = Math.min(MARGIN_MS, timeoutMs / 10);
     const options = { timeoutMs, marginMs, signal, what: method.name };
-    const wrapped = { method: method.name, data: encodeFast(method.input, request) };
+    const wrapped = { method: method.name, data: encodeKept(method.input, request) };
     try {
       const { data } = await peers.unary(address, forwardCall, wrapped, options);
-      return decodeFast(method.output, data);
+      return decodeAndKeep(method.output, data);
     } catch (error) {
       // An older release issues no ids, so it has replaced the id's process.
       if (isUnknownMethod(error)) throw goneError(noun, address);

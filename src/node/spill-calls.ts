@@ -7,7 +7,7 @@ import {
   type SpillAppendRequest,
   type SpillFetchRequest,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { BatchItems, MAX_BATCH_BYTES } from "../rpc/byte-batch.ts";
+import { BatchItems, MAX_BATCH_BYTES, type WireBatch } from "../rpc/byte-batch.ts";
 import { type PeerHandler, type PeerRoute, serve, type ServedCall } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -17,7 +17,7 @@ import { LoadedSegments } from "../spill/handles/loaded-segments.ts";
 import type { LocalSpillStore } from "../spill/local-spill-store.ts";
 import type { Spill } from "../spill/spill.ts";
 import type { CallForwarder } from "./call-forwarder.ts";
-import { limitsFromWire, openSpill, statusToWire } from "./spill-wire.ts";
+import { fetchResponseOf, limitsFromWire, openSpill, statusToWire } from "./spill-wire.ts";
 
 const { spillOpen, spillFind, spillAppend, spillFetch, spillFree } = HedgerowService.method;
 
@@ -95,8 +95,8 @@ export class SpillCalls {
       const from = Number(request.from);
       const to = Math.min(store.count, Number(request.to ?? Infinity));
       if (from >= to) return { to: BigInt(to) };
-      const records = await fetchRecords(store, { from, to }, this.#loaded, operation);
-      return { records, to: BigInt(to) };
+      const copy = (records: WireBatch) => fetchResponseOf(records, to);
+      return fetchRecords(store, { from, to }, this.#loaded, operation, copy);
     });
   }
 

@@ -1,15 +1,21 @@
-import { create } from "@bufbuild/protobuf";
+import { create, type DescField } from "@bufbuild/protobuf";
 import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { SpillLimits, SpillStore, TierStats } from "../api/spill.ts";
 import { HedgerowError } from "../errors.ts";
 import {
+  ByteBatchSchema,
+  type SpillFetchResponse,
+  SpillFetchResponseSchema,
   type SpillLimits as WireLimits,
   type SpillStatus,
   SpillStatusSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { WireBatch } from "../rpc/byte-batch.ts";
+import { decodeAndKeep } from "../rpc/kept-encoding.ts";
 import { isExpiry, MAX_EXPIRY_MS, MIN_EXPIRY_MS, otherLimit } from "../spill/limits.ts";
 
-// The limits and the status of a spill store, in the terms of the client API.
+// The limits, the status and the records of a spill store, in the terms of the client API.
 
 /** The spill stores of a node. */
 interface Stores<Store> {
@@ -89,4 +95,24 @@ export function statusToWire(store: SpillStore): SpillStatus {
 
 function tierToWire({ records, bytes, segments }: TierStats) {
   return { records: BigInt(records), bytes: BigInt(bytes), segments };
+}
+
+/** Returns a response with a copy of the records. That copy is the encoded response, so sending it needs no other. */
+export function fetchResponseOf({ values, offsets }: WireBatch, to: number): SpillFetchResponse {
+  const [batch, response] = [ByteBatchSchema.field, SpillFetchResponseSchema.field];
+  const records = [
+    headOf(batch.values, values.length),
+    values,
+    headOf(batch.offsets, offsets.length),
+    offsets,
+  ];
+  const recordsBytes = records.reduce((sum, { length }) => sum + length, 0);
+  const end = new BinaryWriter().tag(response.to.number, WireType.Varint).uint64(to).finish();
+  const bytes = Buffer.concat([headOf(response.records, recordsBytes), ...records, end]);
+  return decodeAndKeep(SpillFetchResponseSchema, bytes);
+}
+
+/** The bytes before the value of a field that has a length. */
+function headOf({ number }: DescField, length: number): Uint8Array {
+  return new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(length).finish();
 }

@@ -8,7 +8,7 @@ import { decodeJson, encodeJson } from "./codec.ts";
 import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
 import { errorResponse, handlerError } from "./errors.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_CALL_BYTES, MAX_TIMEOUT_MS } from "./limits.ts";
-import { decodeFast, encodeFast } from "./plain-codec.ts";
+import { decodeAndKeep, encodeKept } from "./kept-encoding.ts";
 import type { PeerRoute, ServedCall } from "./port.ts";
 import type { ReplyReservation } from "./unsent-replies.ts";
 import type { MethodTraffic, Traffic } from "./traffic.ts";
@@ -190,9 +190,9 @@ function messageRoute({ method, handle }: PeerRoute, traffic?: MethodTraffic): B
     path: pathOf(method),
     traffic,
     async serve({ body, format, call }) {
-      const message = (format === "proto" ? decodeFast : decodeJson)(method.input, body);
+      const message = (format === "proto" ? decodeAndKeep : decodeJson)(method.input, body);
       const reply = (await call.within(() => handle(message, call))) as Message;
-      return (format === "proto" ? encodeFast : encodeJson)(method.output, reply);
+      return (format === "proto" ? encodeKept : encodeJson)(method.output, reply);
     },
   };
 }

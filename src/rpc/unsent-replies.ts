@@ -2,6 +2,7 @@ import { createContextKey, type HandlerContext } from "@connectrpc/connect";
 import { HedgerowError } from "../errors.ts";
 import type { ClientMemory } from "../concurrency/client-memory.ts";
 import { WaitingList } from "../concurrency/waiting-list.ts";
+import { freeBufferPart } from "../runtime/free-buffer.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
 
@@ -319,7 +320,7 @@ export class ReplyReservation {
     this.release();
   }
 
-  /** The body of a response with a complete reply. Throws like `settle`. */
+  /** The body of a response with a complete reply, whose memory it may free. Throws like `settle`. */
   bodyOf(
     reply: Uint8Array<ArrayBuffer>,
     caller: Pick<Request, "signal">,
@@ -349,7 +350,9 @@ export class ReplyReservation {
             return controller.close();
           }
           const isLast = left.length <= PIECE_BYTES;
-          const piece = isLast ? left : left.slice(0, PIECE_BYTES);
+          const piece =
+            left === reply && isLast ? left : new Uint8Array(left.subarray(0, PIECE_BYTES));
+          if (isLast && piece !== reply) freeBufferPart(reply);
           rest = isLast ? null : left.subarray(PIECE_BYTES);
           sent = piece.length;
           controller.enqueue(piece);

@@ -13,29 +13,33 @@ interface RecordRange {
 }
 
 /**
- * Copies the first records of a range, as far as they are in one segment and fit into a batch. The range must not be empty,
- * and must exist. Throws the errors of a reader, and the operation's reason.
+ * Returns what `copy` makes of the first records of a range, as far as they are in one segment and fit into a batch. Their
+ * memory is valid only during that call. The range must exist, and not be empty. Throws the errors of a reader, and the operation's reason.
  */
-export async function fetchRecords(
+export async function fetchRecords<Copy>(
   store: SegmentSource & { readonly catalog: Catalog },
   range: RecordRange,
   loaded: LoadedSegments,
   operation: Operation,
-): Promise<WireBatch> {
+  copy: (records: WireBatch) => Copy,
+): Promise<Copy> {
   const { catalog, closed } = store;
   const position = catalog.positionOf(range.from);
   const stored = catalog.segments[position] as StoredSegment;
   const next = catalog.segments[position + 1];
   const { location } = stored;
-  const copy = (columns: Columns) => copyBatch(columns, stored, range);
+  const read = (columns: Columns) => {
+    const { records, end } = batchOf(columns, stored, range);
+    return { copied: copy(records), end };
+  };
   const reading =
     location.tier === "localMemory"
-      ? copy(location.segment)
-      : loaded.read(store, stored, operation, copy);
+      ? read(location.segment)
+      : loaded.read(store, stored, operation, read);
   if (next !== undefined && next.first < range.to && isRemote(next.location))
     loaded.prefetch(store, next);
   try {
-    return (await reading).records;
+    return (await reading).copied;
   } catch (error) {
     closed.throwIfAborted(); // a closed store throws `not_found`, not `data_lost`
     throw error;
@@ -43,14 +47,14 @@ export async function fetchRecords(
 }
 
 /** Returns the batch, and the index after its last record. */
-function copyBatch({ offsets, values }: Columns, stored: StoredSegment, { from, to }: RecordRange) {
+function batchOf({ offsets, values }: Columns, stored: StoredSegment, { from, to }: RecordRange) {
   const rest = offsets.subarray(from - stored.first, Math.min(to, stored.end) - stored.first + 1);
   const start = rest[0] as number;
   const count = fittingCount(rest);
   const shifted = new Int32Array(count + 1);
   for (let i = 1; i <= count; i++) shifted[i] = (rest[i] as number) - start;
   const records: WireBatch = {
-    values: new Uint8Array(values.subarray(start, rest[count])),
+    values: values.subarray(start, rest[count]),
     offsets: new Uint8Array(shifted.buffer),
   };
   return { records, end: from + count };

@@ -1,0 +1,25 @@
+import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { decodeFast, encodeFast } from "./plain-codec.ts";
+import { MAX_PLAIN_BYTES } from "./plain-writer.ts";
+
+// A large message that is only passed on is not encoded again, which would copy it three times.
+
+const encodings = new WeakMap<object, Uint8Array<ArrayBuffer>>();
+
+/** Works like `decodeFast`, and keeps large bytes for `encodeKept`. */
+export function decodeAndKeep<T extends DescMessage>(
+  schema: T,
+  bytes: Uint8Array,
+): MessageShape<T> {
+  const message = decodeFast(schema, bytes);
+  if (bytes.length > MAX_PLAIN_BYTES) encodings.set(message, bytes as Uint8Array<ArrayBuffer>);
+  return message;
+}
+
+/** Works like `encodeFast`. A message of `decodeAndKeep` must be unchanged, since the result may be its original bytes. */
+export function encodeKept<T extends DescMessage>(
+  schema: T,
+  given: MessageInitShape<T>,
+): Uint8Array<ArrayBuffer> {
+  return encodings.get(given) ?? encodeFast(schema, given);
+}

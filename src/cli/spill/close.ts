@@ -1,11 +1,15 @@
+import { isHandle } from "../../api/checks/spill-handle.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../flags.ts";
 
 export default command({
-  operands: { NAME: "name of the spill store on the server" },
+  operands: { NAME: "name of the spill store on the server, or a handle" },
   flags: { ...SERVER_FLAGS, timeout: CLIENT_FLAGS.timeout },
   async run(context, config, [name = ""]) {
-    await withClient(context, config, (client) => client.spillClose({ name }));
+    await withClient(context, config, async (client) => {
+      if (isHandle(name)) await client.spillFree({ handle: name });
+      else await client.spillClose({ name });
+    });
   },
 });

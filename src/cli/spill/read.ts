@@ -1,16 +1,18 @@
+import { isHandle } from "../../api/checks/spill-handle.ts";
 import { oneLine } from "../../observe/format.ts";
-import { withClient } from "../client.ts";
+import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { JSON_FLAG, SERVER_FLAGS, typedFlags, values } from "../flags.ts";
 import { jsonBytes } from "../output.ts";
 import { explainedRead, lostOf } from "./explain.ts";
+import { type RecordPart, StoreByHandle } from "./store-by-handle.ts";
 
 /** Timeout of a request that accompanies a stream, in milliseconds. */
 const STATS_TIMEOUT_MS = 5_000;
 const NEWLINE = Buffer.from("\n");
 
 export default command({
-  operands: { NAME: "name of the spill store on the server" },
+  operands: { NAME: "name of the spill store on the server, or a handle" },
   flags: {
     ...typedFlags("Records", {
       from: {
@@ -27,13 +29,16 @@ export default command({
     ...JSON_FLAG,
   },
   async run(context, { from, skipLost, json, ...server }, [name = ""]) {
-    const endless = { ...server, timeout: Infinity, once: true };
+    const endless = { ...server, timeout: Infinity, once: !isHandle(name) };
     return await withClient(context, endless, async (client) => {
+      using store = isHandle(name)
+        ? await StoreByHandle.find(context, client, name)
+        : storeByName(client, name);
       let next = from;
       let leftOut = 0;
       for (;;) {
         try {
-          for await (const { first, records } of client.spillRead({ name, from: BigInt(next) })) {
+          for await (const { first, records } of store.read(BigInt(next))) {
             await context.stdout.writeBytes(json ? asJson(first, records) : asLines(records));
             next = Number(first) + records.length;
           }
@@ -47,14 +52,24 @@ export default command({
       }
       if (leftOut > 0) context.stderr.write(`${leftOut} records are lost, and were left out\n`);
       else if (next === from && !context.stop.aborted) {
-        const { stores } = await client.spillStats({ name }, { timeoutMs: STATS_TIMEOUT_MS });
+        const status = await store.status();
         const what = from === 0 ? "" : `: none from ${from} on, they are counted from 0`;
-        context.stderr.write(`${oneLine(name)} holds ${stores[0]?.records ?? 0n} records${what}\n`);
+        context.stderr.write(`${oneLine(name)} holds ${status?.records ?? 0n} records${what}\n`);
       }
       return leftOut > 0 ? 1 : 0;
     });
   },
 });
+
+/** The server's store of this name. */
+function storeByName(client: HedgerowClient, name: string) {
+  return {
+    read: (from: bigint): AsyncIterable<RecordPart> => client.spillRead({ name, from }),
+    status: async () =>
+      (await client.spillStats({ name }, { timeoutMs: STATS_TIMEOUT_MS })).stores[0],
+    [Symbol.dispose]() {},
+  };
+}
 
 function asLines(records: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(records.flatMap((record) => [record, NEWLINE]));

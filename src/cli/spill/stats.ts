@@ -1,7 +1,8 @@
 import { durationMs } from "@bufbuild/protobuf/wkt";
+import { isHandle } from "../../api/checks/spill-handle.ts";
 import type { SpillStatus, SpillTier } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
-import { withClient } from "../client.ts";
+import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
 import { printJson, table } from "../output.ts";
@@ -20,11 +21,11 @@ const TIERS = [
 
 export default command({
   operands: {
-    "[NAME]": "name of the spill store on the server; default: all of its stores",
+    "[NAME]": "name of the spill store on the server, or a handle; default: all of its stores",
   },
   flags: CLIENT_FLAGS,
   async run(context, config, [name = ""]) {
-    const { stores } = await withClient(context, config, (client) => client.spillStats({ name }));
+    const stores = await withClient(context, config, (client) => findStores(client, name));
     const known = stores.map(statusOf);
     const [first] = known;
     if (config.json) return printJson(context.stdout, name === "" ? known : first);
@@ -36,6 +37,12 @@ export default command({
   },
 });
 
+async function findStores(client: HedgerowClient, name: string): Promise<SpillStatus[]> {
+  if (!isHandle(name)) return (await client.spillStats({ name })).stores;
+  const { store } = await client.spillFind({ store: name });
+  return store === undefined ? [] : [store];
+}
+
 function storesTable(stores: readonly Status[]): string {
   const heading = ["NAME", "RECORDS", "BYTES", "USED BY", ...TIERS.map(([, title]) => title)];
   const rows = stores.map(({ name, records, bytes, references, tiers }) => [
@@ -46,12 +53,13 @@ function storesTable(stores: readonly Status[]): string {
 }
 
 function storeText(store: Status): string {
-  const { records, bytes, references, limits, tiers } = store;
+  const { handle, records, bytes, references, limits, tiers } = store;
   const { memoryBytes, diskBytes, expiryMs } = limits;
   const name = oneLine(store.name);
   const lines = [
     `${name} holds ${records} records of ${bytes} bytes in all, used by ${references}`,
     `limits: ${memoryBytes} bytes of memory and ${diskBytes} of disk on each node; expires ${durationText(expiryMs)} after its last use`,
+    ...(handle === undefined ? [] : [`handle: ${oneLine(handle)}`]),
     ...missing(store),
   ];
   return `${lines.join("\n")}\n${tierTable(tiers)}`;
@@ -67,10 +75,11 @@ type Tiers = ReturnType<typeof tiersOf>;
 type Status = ReturnType<typeof statusOf>;
 
 function statusOf(status: SpillStatus) {
-  const { name, records, bytes, limits, references, lost, outOfReach } = status;
+  const { name, handle, records, bytes, limits, references, lost, outOfReach } = status;
   const { memoryBytes = 0n, diskBytes = 0n, expiry } = limits ?? {};
   return {
     name,
+    handle, // absent at an older node
     records: Number(records),
     bytes: Number(bytes),
     tiers: tiersOf(status),

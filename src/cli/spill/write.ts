@@ -1,10 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { HedgerowError } from "../../errors.ts";
-import type { SpillWriteRequestSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { isHandle } from "../../api/checks/spill-handle.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
+import type {
+  SpillWriteRequestSchema,
+  SpillWriteResponse,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
 import { MAX_SEGMENT_BYTES } from "../../spill/limits.ts";
-import { withClient } from "../client.ts";
+import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { JSON_FLAG, SERVER_FLAGS, typedFlags, values } from "../flags.ts";
@@ -12,14 +16,19 @@ import { chunksUntil } from "../operand.ts";
 import { printJson } from "../output.ts";
 import { explainedWrite } from "./explain.ts";
 import { tiersOf, tierTable } from "./stats.ts";
+import { StoreByHandle } from "./store-by-handle.ts";
 
 /** Maximum lines of one message. */
 const MAX_LINES = 8192;
 const MAX_MESSAGE_BYTES = 1024 * 1024;
 const NEWLINE = 10;
 
+type Written = Pick<SpillWriteResponse, "records" | "store" | "created">;
+
 export default command({
-  operands: { NAME: "name of the spill store on the server; created if missing" },
+  operands: {
+    NAME: "name of the spill store on the server, which is created if missing, or a handle",
+  },
   flags: {
     ...typedFlags("Limits", {
       memory: {
@@ -41,9 +50,17 @@ export default command({
       ...(disk !== null && { diskBytes: BigInt(disk) }),
       ...(expiry !== null && { expiry: durationFromMs(expiry) }),
     };
-    const endless = { ...server, timeout: Infinity, once: true };
+    if (isHandle(name) && Object.keys(limits).length > 0)
+      throw usageError(
+        "the store of a handle has its limits: leave out --memory, --disk and --expiry",
+      );
+    const write = (client: HedgerowClient): Promise<Written> =>
+      isHandle(name)
+        ? writeByHandle(context, client, name)
+        : client.spillWrite(requests(context, { name, limits }));
+    const endless = { ...server, timeout: Infinity, once: !isHandle(name) };
     const { records, store, created } = await withClient(context, endless, (client) =>
-      client.spillWrite(requests(context, { name, limits })).catch((error: unknown) => {
+      write(client).catch((error: unknown) => {
         throw explainedWrite(name, error);
       }),
     );
@@ -58,7 +75,7 @@ export default command({
       });
       return;
     }
-    const where = `${created ? "new store " : ""}${oneLine(name)}`;
+    const where = `${created ? "new store " : ""}${oneLine(store?.name ?? name)}`;
     context.stdout.write(
       `${records} records written to ${where}, which holds ${store?.records}:\n`,
     );
@@ -66,13 +83,23 @@ export default command({
   },
 });
 
+async function writeByHandle(context: CliContext, client: HedgerowClient, handle: string) {
+  using store = await StoreByHandle.find(context, client, handle);
+  const records = await store.append(inputLines(context));
+  return { records, store: await store.status(), created: false };
+}
+
+function inputLines({ stdin, stop }: CliContext): AsyncIterable<Uint8Array[]> {
+  return linesOf(chunksUntil(stop, stdin()), MAX_SEGMENT_BYTES);
+}
+
 /** The messages. The first one names the store, even if there are no lines. */
 async function* requests(
-  { stdin, stop }: CliContext,
+  context: CliContext,
   first: MessageInitShape<typeof SpillWriteRequestSchema>,
 ): AsyncGenerator<MessageInitShape<typeof SpillWriteRequestSchema>> {
   yield first;
-  for await (const lines of linesOf(chunksUntil(stop, stdin()), MAX_SEGMENT_BYTES)) {
+  for await (const lines of inputLines(context)) {
     let records: Uint8Array[] = [];
     let bytes = 0;
     for (const line of lines) {

@@ -38,6 +38,7 @@ test("write says whether the store is new, and stats shows one or all stores", a
   const nothing = { records: 0, bytes: 0 };
   expect(one).toEqual({
     name: "a",
+    handle: spill.find("a").handle,
     records: 3,
     bytes: 11,
     tiers: {

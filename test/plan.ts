@@ -272,6 +272,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [
       ...SLOW_PROCESSES,
       ...inFolder("process", "revoke", "pause", "late-writes", "step-down", "members/join-name"),
+      ...inFolder("process", "spill-handles"),
       ...inFolder(
         "unit",
         "router/{connections,slow-reader,transparency}",

@@ -29,6 +29,10 @@ const PLAUSIBLE: Plausible = {
   lease_ms: [0, 1_000],
   token: ["1", "1700000000000000"],
   from_id: ["", "id"],
+  handle: ["hedgerow-spill:1", "hedgerow-spill:2", "hedgerow-spill:1@127.0.0.1:1"],
+  store: ["name", "hedgerow-spill:1"],
+  writer: [0, 1],
+  first: [0, 1],
   only_send_to: ["127.0.0.1:1"],
 };
 /** Media types of clients that read no plain text. */

@@ -14,8 +14,10 @@ import { mutate, randomBytes } from "./bytes.ts";
 import { mutateJson, randomJson } from "./json.ts";
 import { text } from "./texts.ts";
 
+type PlausibleValue = string | bigint | number | Uint8Array;
+
 /** Values by field name that the receiver knows, such as the names of existing locks. */
-export type Plausible = Readonly<Record<string, readonly (string | bigint | number)[]>>;
+export type Plausible = Readonly<Record<string, readonly PlausibleValue[]>>;
 
 /** A valid message. Half of its fields have a plausible value, or nearly all. */
 export function randomMessage(prng: Prng, schema: DescMessage, plausible: Plausible = {}): Message {
@@ -104,14 +106,14 @@ class MessageMaker {
 const WHOLE = [0n, 1n, 2n, 100n, 2n ** 31n - 1n, 2n ** 31n, 2n ** 32n - 1n];
 const LARGE = [2n ** 48n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 63n - 1n, 2n ** 63n, 2n ** 64n - 1n];
 
-function scalar(prng: Prng, type: ScalarType, real: string | bigint | number | undefined): unknown {
+function scalar(prng: Prng, type: ScalarType, real: PlausibleValue | undefined): unknown {
   // Real values go by the field's name, which a text and a number may share.
-  const whole = /^-?\d+$/.test(`${real}`) ? real : undefined;
+  const whole = /^-?\d+$/.test(`${real}`) ? `${real}` : undefined;
   switch (type) {
     case ScalarType.STRING:
       return typeof real === "string" ? real : text(prng).toWellFormed();
     case ScalarType.BYTES:
-      return randomBytes(prng, 40);
+      return real instanceof Uint8Array ? real : randomBytes(prng, 40);
     case ScalarType.BOOL:
       return prng.chance(0.5);
     case ScalarType.DOUBLE:

@@ -1,5 +1,7 @@
 import type { Message } from "@bufbuild/protobuf";
+import { SpillFreeRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { LeaderHint } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { encode } from "../../../src/rpc/codec.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { LEASE_MS, Story } from "../../simulation/scenarios/world.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";
@@ -21,6 +23,8 @@ export class PeerWorld {
   readonly follower: SimulatedNode;
   /** Ids of a feed at each node. */
   readonly #feeds: string[];
+  /** A client's request with the handle of a spill store at each node. Its bytes fit all calls with a handle. */
+  readonly #spillRequests: Uint8Array[];
 
   constructor(seed: number) {
     const sharding = { shards: SHARDS, placement: "rendezvous" } as const;
@@ -37,6 +41,9 @@ export class PeerWorld {
     for (const { core } of this.story.cluster.nodes) core.holds.listen(HOLD);
     const feed = { token: null, change() {}, countItems: () => ({ items: 0, sharedWatches: 0 }) };
     this.#feeds = this.story.cluster.nodes.map(({ core }) => core.feeds.add(feed));
+    this.#spillRequests = this.story.cluster.nodes.map(({ core }) =>
+      encode(SpillFreeRequestSchema, { handle: core.spill.store("fuzzed").handle }),
+    );
     const waiter = this.story.follower(1).core;
     const quietly = { timeoutMs: 600_000 };
     waiter.locks
@@ -76,6 +83,8 @@ export class PeerWorld {
       member: addresses,
       holder: addresses,
       feed: this.#feeds,
+      method: ["SpillFind", "SpillAppend", "SpillFetch", "SpillFree", "Status"],
+      data: this.#spillRequests,
       hold: [HOLD, "another"],
       shard: Array.from({ length: SHARDS + 1 }, (_, shard) => shard),
       told: ["", "contender"],

@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	// Maximum bytes of a batch's values and offsets together, unless it has only one item. A node refuses more.
-	maxByteBatch = 1 << 20
+	// Maximum bytes of a batch's values and offsets together, unless it has only one item. Its whole request must fit into
+	// the 1 MiB that nginx accepts by default.
+	maxByteBatch = 1_000_000
 	offsetBytes  = 4
 )
 

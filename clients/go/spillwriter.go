@@ -9,7 +9,7 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// SpillWriter appends records to a [SpillStore]. It sends them in batches of 1 MiB, and fills the next batch meanwhile. It
+// SpillWriter appends records to a [SpillStore]. It sends them in batches of 1 MB, and fills the next batch meanwhile. It
 // is safe for concurrent use.
 //
 // After a failure, such as [ErrNoSpace], the writer keeps its records. The next call that needs them stored reports the

@@ -2,6 +2,8 @@ import { HedgerowError } from "../errors.ts";
 
 /** Maximum bytes of a batch's values and offsets together, unless it has only one item. */
 export const MAX_BATCH_BYTES = 1024 * 1024;
+/** The same for a batch that a client sends. Its whole request must fit into the 1 MiB that nginx accepts by default. */
+export const MAX_SENT_BATCH_BYTES = 1_000_000;
 
 const OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
 /** A builder's buffers start small, since most batches of a stream have one short message. */
@@ -73,9 +75,9 @@ export class BatchBuilder {
     return this.#valueBytes + OFFSET_BYTES * (this.#length + 1);
   }
 
-  /** Whether an item of this size stays within `MAX_BATCH_BYTES`, or would be the only one. */
+  /** Whether an item of this size stays within `MAX_SENT_BATCH_BYTES`, or would be the only one. */
   fits(itemBytes: number): boolean {
-    return this.#length === 0 || this.bytes + itemBytes + OFFSET_BYTES <= MAX_BATCH_BYTES;
+    return this.#length === 0 || this.bytes + itemBytes + OFFSET_BYTES <= MAX_SENT_BATCH_BYTES;
   }
 
   add(item: Uint8Array): void {

@@ -7141,6 +7141,7 @@ import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
 
 // src/rpc/byte-batch.ts
 var MAX_BATCH_BYTES2 = 1024 * 1024;
+var MAX_SENT_BATCH_BYTES = 1e6;
 var OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
 var FIRST_VALUE_BYTES = 1024;
 var FIRST_OFFSETS = 16;
@@ -7194,7 +7195,7 @@ class BatchBuilder {
     return this.#valueBytes + OFFSET_BYTES * (this.#length + 1);
   }
   fits(itemBytes) {
-    return this.#length === 0 || this.bytes + itemBytes + OFFSET_BYTES <= MAX_BATCH_BYTES2;
+    return this.#length === 0 || this.bytes + itemBytes + OFFSET_BYTES <= MAX_SENT_BATCH_BYTES;
   }
   add(item) {
     const end = this.#valueBytes + item.length;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { BatchBuilder, BatchItems, MAX_BATCH_BYTES } from "../../../src/rpc/byte-batch.ts";
+import { BatchBuilder, BatchItems, MAX_SENT_BATCH_BYTES } from "../../../src/rpc/byte-batch.ts";
 
 const offsetsOf = (...offsets: number[]) => new Uint8Array(Int32Array.from(offsets).buffer);
 
@@ -21,12 +21,11 @@ test("an absent batch and one without items are empty", () => {
 
 test("an item above the limit fits only into an empty batch", () => {
   const builder = new BatchBuilder();
-  expect(builder.fits(2 * MAX_BATCH_BYTES)).toBe(true);
+  expect(builder.fits(2 * MAX_SENT_BATCH_BYTES)).toBe(true);
   builder.add(new Uint8Array());
-  expect([MAX_BATCH_BYTES - 12, MAX_BATCH_BYTES - 11].map((n) => builder.fits(n))).toEqual([
-    true,
-    false,
-  ]);
+  expect(
+    [MAX_SENT_BATCH_BYTES - 12, MAX_SENT_BATCH_BYTES - 11].map((n) => builder.fits(n)),
+  ).toEqual([true, false]);
 });
 
 test.each([

@@ -8,8 +8,8 @@ from itertools import accumulate
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 
-MAX_BATCH_BYTES = 1024 * 1024
-"""Maximum bytes of a batch's values and offsets together, unless it has only one item."""
+MAX_BATCH_BYTES = 1_000_000
+"""Maximum bytes of a sent batch's values and offsets, unless it has only one item. nginx accepts 1 MiB by default."""
 _OFFSET_BYTES = 4
 _MAX_ITEMS_BYTES = MAX_BATCH_BYTES - _OFFSET_BYTES
 """The same without the first offset, so each item counts with one offset."""

@@ -90,7 +90,7 @@ class SpillStore:
 
 
 class SpillWriter:
-    """Collects records, and sends them in batches of 1 MiB. Threads can share it.
+    """Collects records, and sends them in batches of 1 MB. Threads can share it.
 
     After an error it keeps its records, and the next call that has to send tries again. No record is stored twice.
     `append`, `flush` and `close` raise the errors of a batch: `no_space`, `data_lost`, `out_of_reach`, `not_found`, and

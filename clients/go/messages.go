@@ -13,7 +13,7 @@ type Reply struct {
 	// Address of the member.
 	Node string
 	Data []byte
-	// Not nil if the member has failed, as with [ErrHandlerFailed] or [ErrNoHandler]. After [ErrOutcomeUnknown] it may have
+	// Not nil if the member has failed, as with [ErrHandlerFailed]. After [ErrOutcomeUnknown] or [ErrTimeout] it may have
 	// handled the message. A node before release 0.7.0 gives that code to every failure.
 	Err error
 }

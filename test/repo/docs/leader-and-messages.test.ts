@@ -64,3 +64,8 @@ testProgram(PAGE, "send", "prints the replies, and a member's error", async (pag
 testProgram(PAGE, "streams", "gets a reply to each message", async (page) => {
   expect(await page.run()).toBe("1 bytes\n1 bytes\n2 bytes\n");
 });
+
+testProgram(PAGE, "stream", "its own handler replies in upper case", async (page) => {
+  const { url } = await serve(page.folder, otherNodesFlags(PAGE));
+  expect(await page.run({ url })).toBe("ONE\nTWO\n");
+});

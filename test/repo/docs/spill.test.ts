@@ -23,3 +23,9 @@ testProgram(PAGE, "calls", "runs to its end", async (page) => {
   const table = tableFromIPC(await Bun.file(join(page.folder, "orders.arrow")).bytes());
   expect(table.schema.fields.map(String)).toEqual(["record: Binary"]);
 });
+
+testProgram(PAGE, "records", "all lines return, and the store is freed", async (page) => {
+  const node = await page.node();
+  expect(await page.run()).toBe("50000 records\n");
+  expect(() => node.findSpill("lines")).toThrow(expect.objectContaining({ code: "not_found" }));
+});

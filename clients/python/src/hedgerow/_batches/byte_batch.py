@@ -22,7 +22,11 @@ def offsets_of(batch: pb.ByteBatch) -> memoryview:
         listed = offsets.tolist()
         if listed[0] == 0 and listed[-1] == len(batch.values) and listed == sorted(listed):
             return offsets
-    raise HedgerowError("outcome_unknown", "the response has invalid offsets, so no node sent it: check the address")
+    raise invalid_response_error("invalid offsets")
+
+
+def invalid_response_error(content: str) -> HedgerowError:
+    return HedgerowError("internal", f"the node's response has {content}: check that no proxy changes it")
 
 
 def items_of(values: bytes, offsets: memoryview) -> Iterator[bytes]:

@@ -2,8 +2,9 @@
 
 import asyncio
 import weakref
+from contextlib import suppress
 
-from .._batches.byte_batch import BatchBuffer
+from .._batches.byte_batch import BatchBuffer, invalid_response_error
 from .._errors import HedgerowError, closed_error
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
@@ -26,8 +27,8 @@ class Appender:
         store.closed.raise_if_set()
         store.calls.closing.raise_if_set()
         self.buffer = BatchBuffer(store.max_record_bytes)
+        self._has_ended = False
         self._loop = asyncio.get_running_loop()
-        self.has_ended = False
         self._store = store
         self._number = 0
         """The node's number of this writer. 0 before the first call."""
@@ -35,8 +36,9 @@ class Appender:
         """Number of the records that the node has confirmed."""
         self._batch, self._batch_length = pb.ByteBatch(), 0
         """The records that have left the buffer, and are not confirmed. They never change."""
-        self._called_at = store.used_at
-        self._sending: asyncio.Task[None] | None = None
+        self._called_at = now()
+        self._sending = store.calls.start_task(self._send())
+        """The task of the last request. The first gets the writer's number."""
         self._failure: HedgerowError | None = None
         """The error of the last request."""
         self._must_report = False
@@ -45,13 +47,14 @@ class Appender:
         self._close_error: HedgerowError | None = None
         self._close_callers = 0
         self._keeping_alive = store.calls.start_task(self._keep_alive())
+        self._keeping_alive.add_done_callback(self._warn_if_stranded)
         store.flushes[self.flush] = None
         store.closed.add_listener(self._end)
         store.calls.closing.add_listener(self._start_close)
 
     def close_with(self, writer: object) -> None:
         """Closes in the background when the program drops its writer, as a file does."""
-        weakref.finalize(writer, call_on_loop, self._loop, self._start_close).atexit = False
+        weakref.finalize(writer, call_on_loop, self._loop, self._on_dropped).atexit = False
 
     async def make_space(self, size: int) -> None:
         """Called when the buffer has refused a record of this size. Raises if it will never take the record."""
@@ -60,7 +63,7 @@ class Appender:
             fix = "split it, or raise the store's limits"
             raise HedgerowError("too_large", f"the record has {size} bytes, and the store takes {limit}: {fix}")
         while not self.buffer.has_space(size):
-            if self._batch_length or self._is_sending:
+            if self._batch_length:
                 await self._finish_batch()
             else:
                 self._start_sending(must_report=True)
@@ -75,13 +78,13 @@ class Appender:
         """Stores the records that were appended until now."""
         target = self._stored + self._unstored
         while self._stored < target:
-            if self.has_ended:  # without these records
+            if self._has_ended:  # without these records
                 self._check_open()
             await self._finish_batch()
 
     async def close(self) -> None:
         """Waits for the end. `raise_close_error` has its outcome."""
-        if not self.has_ended:
+        if not self._has_ended:
             check_process()
             self._close_callers += 1
             try:
@@ -106,13 +109,9 @@ class Appender:
     def _unstored(self) -> int:
         return self._batch_length + len(self.buffer)
 
-    @property
-    def _is_sending(self) -> bool:
-        return self._sending is not None and not self._sending.done()
-
     async def _finish_batch(self) -> None:
-        """Waits for the request in flight, or else sends one. Raises its error."""
-        if self._is_sending or not (self._must_report and self._failure):
+        """Waits for the batch in flight, or else sends one. Raises its error."""
+        if not self._sending.done() or not (self._batch_length and self._must_report and self._failure):
             await asyncio.wait([self._start_sending(must_report=False)])
         if self._failure is not None:
             self._must_report = False
@@ -120,74 +119,89 @@ class Appender:
             raise self._failure.copy()
 
     def _start_sending(self, *, must_report: bool) -> asyncio.Task[None]:
-        """Sends the failed batch again, or the next one, unless a request is in flight."""
-        if self._sending is None or self._sending.done():
-            if not self._batch_length:
-                self._batch, self._batch_length = self.buffer.take()
-                self._must_report = must_report
+        """Sends the failed batch again, or the next one. A task in progress sends it after its own request."""
+        if not self._batch_length:
+            self._batch, self._batch_length = self.buffer.take()
+            self._must_report = must_report
+        if self._sending.done():
             self._sending = self._store.calls.start_task(self._send())
         return self._sending
 
     async def _send(self) -> None:
-        store = self._store
         try:
-            needs_number = not self._number
-            if needs_number:
-                request = pb.SpillAppendRequest(handle=store.handle)
-                self._number = (await store.transfer(Service.spill_append, request)).writer
-            if self._batch_length or not needs_number:
-                request = pb.SpillAppendRequest(
-                    handle=store.handle, writer=self._number, first=self._stored, records=self._batch
-                )
-                await store.transfer(Service.spill_append, request)
+            await self._send_request()
+            while self._batch_length:
+                await self._send_request()
+            self._failure = None
         except HedgerowError as error:
             self._failure = error
         except BaseException:
             self._failure = closed_error()
             raise
-        else:
-            self._stored += self._batch_length
-            self._batch, self._batch_length, self._failure = pb.ByteBatch(), 0, None
         finally:
             self._called_at = now()
 
+    async def _send_request(self) -> None:
+        """A writer without a number may send no records."""
+        request = pb.SpillAppendRequest(handle=self._store.handle, writer=self._number, first=self._stored)
+        length = self._batch_length if self._number else 0
+        if length:
+            request.records = self._batch
+        response = await self._store.transfer(Service.spill_append, request)
+        self._number = self._number or response.writer
+        if not self._number:
+            raise invalid_response_error("no number for the writer")
+        if length:
+            self._stored += length
+            self._batch, self._batch_length = pb.ByteBatch(), 0
+
     async def _keep_alive(self) -> None:
         """Its failures are silent, since the program's next call meets the same error."""
-        while True:
+        while self._failure is None or self._failure.code != "not_found":
             if (delay := self._called_at + self._store.keep_alive_interval - now()) > 0:
                 await sleep(delay)
+            elif not self._sending.done():
+                await asyncio.wait([self._sending])
             else:
                 await asyncio.wait([self._start_sending(must_report=False)])
+
+    def _warn_if_stranded(self, keeping_alive: asyncio.Task[None]) -> None:
+        if keeping_alive.cancelled() and self._closing is None and self._unstored:
+            problem = f"the event loop ends while a writer of the spill store {self._store.name!r} has records"
+            logger.warning("%s: close the writer, or its client", problem)
+
+    def _on_dropped(self) -> None:
+        if not self._has_ended:
+            self._start_close()
 
     def _start_close(self) -> asyncio.Task[None]:
         self.buffer.close()
         if self._closing is None:
-            self._closing = self._store.calls.start_awaited_task(self._close())
+            self._closing = self._store.calls.start_awaited_task(self._flush_last())
+            self._closing.add_done_callback(self._on_closed)
         return self._closing
 
-    async def _close(self) -> None:
+    async def _flush_last(self) -> None:
         self._must_report = False  # a failed batch gets a last attempt
-        cause = closed_error()
-        try:
+        with suppress(HedgerowError):  # `_failure` has it
             await self.flush()
-        except HedgerowError as error:
-            cause = error
-        finally:
-            if self._unstored and not self._store.closed.is_set():
-                problem = f"{self._unstored} records may be missing in the spill store {self._store.name!r}"
-                self._close_error = HedgerowError(cause.code, f"{problem}, since {cause.message}")
-                self._close_error.lost = cause.lost
-                if not self._close_callers:
-                    logger.warning("a writer has closed: %s", self._close_error)
-            self._end()
+
+    def _on_closed(self, closing: asyncio.Task[None]) -> None:
+        if self._unstored:
+            cause = closed_error() if closing.cancelled() or self._failure is None else self._failure
+            problem = f"{self._unstored} records may be missing in the spill store {self._store.name!r}"
+            self._close_error = HedgerowError(cause.code, f"{problem}, since {cause.message}")
+            self._close_error.lost = cause.lost
+            if not self._close_callers or closing.cancelled():
+                logger.warning("a writer has closed: %s", self._close_error)
+        self._end()
 
     def _end(self) -> None:
-        self.has_ended = True
+        self._has_ended = True
         self.buffer.drop()
         self._batch, self._batch_length = pb.ByteBatch(), 0
         self._store.flushes.pop(self.flush, None)
         self._store.closed.remove_listener(self._end)
         self._store.calls.closing.remove_listener(self._start_close)
         self._keeping_alive.cancel()
-        if self._sending is not None:
-            self._sending.cancel()
+        self._sending.cancel()

@@ -1,9 +1,8 @@
 """The loop's side of one iteration over a spill store."""
 
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 
-from .._batches.byte_batch import offsets_of
+from .._batches.byte_batch import invalid_response_error, offsets_of
 from .._batches.inbox import Inbox, Item, start_inbox
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -43,8 +42,7 @@ async def _fetch_all(store: RemoteStore, inbox: Inbox[Item], position: int, conv
         records = response.records or pb.ByteBatch()
         batch, remaining = SpillBatch(position, records.values, offsets_of(records)), max(0, end - position)
         if len(batch) > remaining or (remaining and not batch):
-            problem = f"the response has {len(batch)} of {remaining} remaining records, so no node sent it"
-            raise HedgerowError("outcome_unknown", f"{problem}: check the address")
+            raise invalid_response_error(f"{len(batch)} of {remaining} remaining records")
         if batch:
             inbox.add(convert(batch))
         position += len(batch)
@@ -52,5 +50,8 @@ async def _fetch_all(store: RemoteStore, inbox: Inbox[Item], position: int, conv
 
 async def _keep_alive_until(store: RemoteStore, inbox: Inbox[Item], condition: Callable[[], bool]) -> None:
     while not await inbox.changed.until(condition, store.keep_alive_interval):
-        with suppress(HedgerowError):  # the next fetch meets the same error
+        try:
             await store.find()
+        except HedgerowError as error:  # the next fetch meets the same error
+            if error.code == "not_found":
+                await inbox.changed.until(condition)

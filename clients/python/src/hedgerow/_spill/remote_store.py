@@ -7,9 +7,9 @@ from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_text, check_type, seconds_of
 from .._batches.batch_call import batch_call
+from .._batches.byte_batch import invalid_response_error
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._runtime.clock import now
 from .._runtime.fork import check_process
 from .._runtime.signal import Signal
 from .._transport.calls import Calls
@@ -30,13 +30,11 @@ class RemoteStore:
 
     def __init__(self, calls: Calls, status: pb.SpillStatus | None) -> None:
         if status is None or not status.handle:
-            raise HedgerowError("outcome_unknown", "the response has no store, so no node sent it: check the address")
+            raise invalid_response_error("no spill store")
         self.calls = calls
         self.name, self.handle, self.max_record_bytes = status.name, status.handle, status.max_record_bytes
         expiry = _limits_of(status).expiry.total_seconds()
         self.keep_alive_interval = min(_MAX_KEEP_ALIVE_INTERVAL, expiry / 3) or _MAX_KEEP_ALIVE_INTERVAL
-        self.used_at = now()
-        """Time of the last successful call."""
         self.flushes: dict[Callable[[], Awaitable[None]], None] = {}
         """The `flush` of each open writer, oldest first."""
         self.closed = Signal()
@@ -53,11 +51,13 @@ class RemoteStore:
 
     async def transfer(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
         """Makes a call that carries records."""
-        return await self._call(method, request, max(_MIN_TRANSFER_TIMEOUT, self.calls.timeout))
+        return await batch_call(self.calls, method, request, max(_MIN_TRANSFER_TIMEOUT, self.calls.timeout))
 
     async def find(self, timeout: Seconds | None = None) -> pb.SpillStatus:
-        response = await self._call(Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)
-        return response.store or pb.SpillStatus()
+        response = await batch_call(self.calls, Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)
+        if response.store is None:
+            raise invalid_response_error("no spill store")
+        return response.store
 
     async def stats(self, timeout: Seconds | None) -> SpillStats:
         timeout = self.calls.timeout_of(timeout)
@@ -70,13 +70,6 @@ class RemoteStore:
         if not self.is_freed:
             await batch_call(self.calls, Service.spill_free, pb.SpillFreeRequest(handle=self.handle))
             self.is_freed = True
-
-    async def _call(
-        self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None
-    ) -> Response:
-        response = await batch_call(self.calls, method, request, timeout)
-        self.used_at = now()
-        return response
 
 
 async def open_store(

@@ -1,7 +1,9 @@
 """An HTTP proxy on loopback that records the calls in each request, and can delay or replace responses."""
 
+import base64
 import http.client
 import http.server
+import json
 import struct
 import threading
 from collections.abc import Callable, Iterator
@@ -48,6 +50,8 @@ class RecordingProxy:
     url: str = ""
     requests: list[Request] = field(default_factory=list)
     on_batch: Handle = lambda _, forward: forward()
+    on_call: Handle = lambda _, forward: forward()
+    """Handles the requests that are no batches."""
     unblocked: threading.Event = field(default_factory=threading.Event)
     """A request that contains `blocker` waits for this event."""
 
@@ -57,6 +61,12 @@ class RecordingProxy:
 
     def methods_with(self, text: str) -> list[str]:
         return [request.method for request in self.requests if text.encode() in request.body]
+
+
+def error_response(detail: pb.ErrorDetail, message: str = "refused") -> Response:
+    """A node's error."""
+    details = [{"type": "hedgerow.v1.ErrorDetail", "value": base64.b64encode(detail.to_binary()).decode()}]
+    return Response(400, "application/json", json.dumps({"message": message, "details": details}).encode())
 
 
 def envelope(flags: int, message: bytes) -> bytes:
@@ -83,7 +93,7 @@ def recording_proxy(node: Node) -> Iterator[RecordingProxy]:
             if b"blocker" in request.body:
                 proxy.unblocked.wait()
             with suppress(OSError):  # the client or the node has gone
-                response = proxy.on_batch(request, forward) if request.is_batch else forward()
+                response = (proxy.on_batch if request.is_batch else proxy.on_call)(request, forward)
                 self.send_response(response.status)
                 self.send_header("content-type", response.content_type)
                 self.send_header("connection", "close")

@@ -1,5 +1,5 @@
 import { by, type Family, metrics } from "../observe/families.ts";
-import type { Roles } from "./attachment.ts";
+import { getsBroadcasts, type Roles } from "./attachment.ts";
 import type { HandlerKind } from "./handler-failures.ts";
 
 /** Sources of the metrics of a node with `--attach`. */
@@ -17,7 +17,7 @@ export function attachMetrics(measured: MeasuredAttachments): Family[] {
   const byRole = by("role", {
     leadership: countWith("leads"),
     keys: countWith("owns"),
-    broadcasts: countWith("handlesBroadcast"),
+    broadcasts: roles.filter(getsBroadcasts).length,
   });
   return metrics`
     gauge hedgerow_attached_processes ${roles.length} Processes that are attached to this node.

@@ -16,7 +16,7 @@ import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
 import { attachedHandlers } from "./attached-handlers.ts";
-import type { TaskFailureCounts } from "./attachment.ts";
+import { getsBroadcasts, type TaskFailureCounts } from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
 import { HandlerFailures } from "./handler-failures.ts";
@@ -165,8 +165,8 @@ export class AttachServer {
       onSend: roles.handlesSend,
       onBroadcast: roles.handlesBroadcast,
       onKey: roles.handlesKey,
-      onStream: roles.handlesStream === true,
-      onStreamBroadcast: roles.handlesStreamBroadcast === true,
+      onStream: roles.handlesStream,
+      onStreamBroadcast: roles.handlesStreamBroadcast,
     });
     return this.grants.renew(attachment, request);
   }
@@ -223,14 +223,14 @@ export class AttachServer {
   /** The attached processes, oldest first. */
   processes(): MessageInitShape<typeof wire.ProcessStatusSchema>[] {
     return Array.from(this.#attachments.all(), (attachment) => {
-      const { leads, owns, handlesBroadcast } = attachment.roles;
+      const { leads, owns } = attachment.roles;
       const active = this.grants.isActive(attachment);
       return {
         name: attachment.process,
         active: trueKeys({
           leadership: active.leads,
           keys: active.owns,
-          broadcasts: handlesBroadcast,
+          broadcasts: getsBroadcasts(attachment.roles),
         }),
         standby: trueKeys({ leadership: leads && !active.leads, keys: owns && !active.owns }),
       };

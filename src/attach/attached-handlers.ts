@@ -13,11 +13,15 @@ export function attachedHandlers(attachment: Attachment, now: number): HandlerSe
       keys: roles.owns,
       leadership: roles.leads,
       broadcasts: roles.handlesBroadcast,
+      streams: roles.leads,
+      streamBroadcasts: roles.handlesStreamBroadcast,
     }),
     handlers: trueKeys({
       onKey: roles.handlesKey,
       onSend: roles.handlesSend,
       onBroadcast: roles.handlesBroadcast,
+      onStream: roles.handlesStream,
+      onStreamBroadcast: roles.handlesStreamBroadcast,
     }),
     states: stateHandlers.prefixes.map((prefix) => ({
       prefix,

@@ -5,7 +5,12 @@ import { Outbox } from "./outbox.ts";
 import type { ProcessStateHandlers } from "./state-handlers.ts";
 
 /** The work that a process offers. */
-export type Roles = Readonly<Omit<ProcessRoles, "$typeName" | "$unknown">>;
+export type Roles = Readonly<Record<Exclude<keyof ProcessRoles, `$${string}`>, boolean>>;
+
+/** Whether the process gets broadcasts or streams to all members. Reports show both as the role `broadcasts`. */
+export function getsBroadcasts({ handlesBroadcast, handlesStreamBroadcast }: Roles): boolean {
+  return handlesBroadcast || handlesStreamBroadcast;
+}
 
 export type AttachmentEnd = "expired" | "detached";
 
@@ -19,6 +24,8 @@ const NO_ROLES: Roles = {
   handlesBroadcast: false,
   handlesKey: false,
   hasLeaderTask: false,
+  handlesStream: false,
+  handlesStreamBroadcast: false,
 };
 
 interface AttachmentOptions {
@@ -91,7 +98,7 @@ export class Attachment {
   }
 
   /** Extends the lease, and replaces the roles. Throws `conflict` for a request that another one has overtaken. */
-  renew(sequence: bigint, roles: Roles = NO_ROLES): void {
+  renew(sequence: bigint, roles: ProcessRoles | Roles = NO_ROLES): void {
     if (sequence <= this.#sequence) {
       const problem = `renewal ${sequence} is not after renewal ${this.#sequence}`;
       throw new HedgerowError("conflict", `${problem}: give each renewal a greater sequence`);

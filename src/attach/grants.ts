@@ -21,8 +21,8 @@ const MIN_RENEW_AFTER_MS = 200;
 const RENEWALS_PER_GRANT = 4;
 /** A process without grants renews this many times within its lease, so one renewal may fail. */
 const RENEWALS_PER_LEASE = 3;
-/** The handler that belongs to each role. */
-const HANDLERS = { leads: "handlesSend", owns: "handlesKey" } as const;
+/** The handlers that belong to each role. */
+const HANDLERS = { leads: ["handlesSend", "handlesStream"], owns: ["handlesKey"] } as const;
 
 type RoleName = keyof typeof HANDLERS;
 
@@ -253,10 +253,9 @@ export class Grants {
 
   /** Warns once for each role if a standby would handle other messages than the active process. */
   #compareHandlers(role: RoleName, active: Attachment, able: readonly Attachment[]): void {
-    const handler = HANDLERS[role];
     const { prefixes } = active.stateHandlers;
     const differs = ({ roles, stateHandlers }: Attachment) =>
-      roles[handler] !== active.roles[handler] ||
+      HANDLERS[role].some((handler) => roles[handler] !== active.roles[handler]) ||
       (role === "owns" && !prefixes.every((prefix) => stateHandlers.has(prefix)));
     const standby = able.find(differs);
     if (standby === undefined || this.#warned.has(role)) return;

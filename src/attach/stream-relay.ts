@@ -60,7 +60,7 @@ export class StreamRelay {
   onStreamBroadcast(messages: Replies, context: StreamContext): Replies {
     const { node, attachments } = this.parts;
     const isReceiver = ({ roles, outbox }: Attachment) =>
-      roles.handlesStreamBroadcast === true && outbox.hasStream;
+      roles.handlesStreamBroadcast && outbox.hasStream;
     const receivers = attachments.all().filter(isReceiver).toArray();
     const noHandler = () => {
       const problem = `no attached process on ${node.config.address} takes the stream`;
@@ -157,7 +157,7 @@ export class StreamRelay {
     const grant = grants.leaderGrant();
     if (grant === null) return null;
     const { process, roles, outbox } = grant.attachment;
-    if (roles.handlesStream === true) return outbox.hasStream ? grant : null;
+    if (roles.handlesStream) return outbox.hasStream ? grant : null;
     const problem = `the process ${JSON.stringify(process)} on ${node.config.address} has no stream handler`;
     const fix = `attach it with onStream, or ${SECOND_SERVICE_FIX}`;
     throw new HedgerowError("no_handler", `streamToLeader: ${problem}: ${fix}`);

@@ -123,8 +123,6 @@ export class LeaderRotation {
     const handlers = condition?.role?.leaderHandlers;
     if (handlers === undefined) return false;
     // A node of 0.5.0 does not know its process's tasks. Without a handler, a process leads only for a task.
-    return processes === undefined
-      ? handlers.includes("whileLeader")
-      : !handlers.includes("onSend");
+    return processes === undefined ? handlers.includes("whileLeader") : handlers.length === 0;
   }
 }

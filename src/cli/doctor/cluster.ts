@@ -144,11 +144,11 @@ function checkHandlers(
   responses: readonly NodeResponse[],
   attached: readonly NodeProcesses[],
 ): Finding[] {
-  // A node with `--attach` knows only of its process's `onSend`. Without such a process it leaves the leadership to others.
+  // A node with `--attach` reports only its process's handlers, not its task. Without such a process it leaves the leadership to others.
   const isComparable = (at: string, name: string) => {
     const processes = attached.find(({ address }) => address === at)?.processes;
     if (processes === undefined) return true;
-    return name === "onSend" && processes.some(({ active }) => active.includes("leadership"));
+    return name !== "whileLeader" && processes.some(({ active }) => active.includes("leadership"));
   };
   const candidates = responses.filter(({ role }) => role?.passive === false);
   const names = new Set(candidates.flatMap(({ role }) => role?.leaderHandlers ?? []));

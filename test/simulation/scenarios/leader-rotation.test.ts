@@ -152,6 +152,16 @@ test.each([true, false])(
   },
 );
 
+test("a process that leads only for its onStream gets no turn", () => {
+  const story = new TaskStory("attached", 2);
+  const [leader, other] = story.leaderFirst();
+  story.addWorker(leader, "fails");
+  const roles = { leads: true, handlesStream: true };
+  const handler = new AttachedProcess(story.cluster.scheduler, other, "handler", { roles });
+  story.pass(2 * FAILING_MS);
+  expect(handler.token("leader")).toBeNull();
+});
+
 test("a restart of the node that has handed over does not shorten the five minutes", () => {
   const story = new TaskStory("library", 2);
   const [first, second] = story.leaderFirst();

@@ -22,6 +22,16 @@ test("owners with the same handlers have no gap, whatever a process of another r
   expect(gapsOf(owner, owner, { roles: ["leadership"], handlers: ["onSend"] })).toEqual([]);
 });
 
+test("handlers of streams are compared only among processes whose release reports them", () => {
+  const roles = ["leadership", "broadcasts", "streams", "streamBroadcasts"];
+  const having = { roles, handlers: ["onStream", "onStreamBroadcast"] };
+  expect(gapsOf(having, { roles: ["leadership", "broadcasts"] })).toEqual([]);
+  expect(gapsOf(having, { roles })).toEqual([
+    "rollout: n:1 lacks onStream, which n:0 has",
+    "rollout: n:1 lacks onStreamBroadcast, which n:0 has",
+  ]);
+});
+
 test("owners without a common prefix are two services from the start", () => {
   expect(gapsOf({ name: "web", ...states("a/", "b/") }, { handlers: ["onKey"] })).toEqual([
     'services: n:1 lacks the handler of "a/" and the handler of "b/", which "web" on n:0 has',

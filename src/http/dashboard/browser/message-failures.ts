@@ -14,6 +14,8 @@ const HANDLERS: Readonly<Record<string, string>> = {
   send: "onSend",
   key: "onKey",
   broadcast: "onBroadcast",
+  stream: "onStream",
+  stream_broadcast: "onStreamBroadcast",
 };
 
 /** The calls that send one message, by their names in the metrics. */

@@ -108,7 +108,7 @@ test("doctor names the fix for a node without a process, and for keys without an
   await until(async () => (await reportAt(url)).shardsWithoutOwner === SHARDS);
 });
 
-test("doctor compares the onSend of an attached process with the callback of another node", async () => {
+test("doctor compares the handlers of an attached process with the callback of another node", async () => {
   const folder = await testFolder();
   using service = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
   await serve(folder, ["--on-send", service.url.href]);
@@ -121,6 +121,14 @@ test("doctor compares the onSend of an attached process with the callback of ano
   attached.roles = LEADER;
   await attached.renew();
   expect(await doctor(url, ["handlers"])).toEqual([]);
+  attached.roles = { ...LEADER, handlesStream: true, handlesStreamBroadcast: true };
+  await attached.renew();
+  expect((await doctor(url, ["handlers"])).join()).toContain("may lead without onStream");
+  const { attach, handlerGaps } = await apiAt(url).status({ askProcesses: true });
+  expect(attach?.nodes[0]?.processes[0]?.active).toEqual(["leadership", "broadcasts"]);
+  expect(handlerGaps.map(({ problem }) => /lacks (\w+)/.exec(problem)?.[1])).toEqual(
+    expect.arrayContaining(["onStream", "onStreamBroadcast"]),
+  );
 });
 
 test("the metrics count each failure of a process's tasks and handlers once", async () => {

@@ -195,6 +195,23 @@ test("a stopping node fails its senders' streams, and serves the calls of a proc
   expect(await node.process.ended()).toBe(0);
 });
 
+test("a stream's delivery continues the trace of OpenStream, from the same node and from another", async () => {
+  using collector = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json({}) });
+  const folder = await testFolder();
+  const flags = ["--otlp-endpoint", collector.url.origin];
+  const leader = await attachingNode(flags, folder);
+  const process = await RawProcess.attach(leader.url, STREAM_LEADER);
+  const trace = "4bf92f3577b34da6a3ce929d0e0e4736";
+  for (const { url, api } of [leader, await attachingNode(flags, folder)]) {
+    const sender = await RawStream.open(
+      apiAt(url, { traceparent: `00-${trace}-00f067aa0ba902b7-01` }),
+    );
+    sender.api = api;
+    await sender.write(["a"]);
+    expect((await process.next()).traceparent).toStartWith(`00-${trace}-`);
+  }
+});
+
 test("on a temporary store the demo replies to a kind of stream until a process has its handler", async () => {
   const { url, peer } = await serve(await testFolder(), ["--temporary-store"]);
   const api = apiAt(url);

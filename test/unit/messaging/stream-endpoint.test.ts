@@ -1,0 +1,208 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "bun:test";
+import { ClientMemory } from "../../../src/concurrency/client-memory.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import {
+  ReadStreamRequestSchema,
+  ReadStreamResponseSchema,
+  WriteStreamRequestSchema,
+} from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Incoming } from "../../../src/messaging/endpoint/read-responses.ts";
+import { StreamEndpoint } from "../../../src/messaging/endpoint/stream-endpoint.ts";
+import { Mailbox } from "../../../src/messaging/mailbox.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { MAX_BATCH_BYTES } from "../../../src/rpc/byte-batch.ts";
+import type { Replies } from "../../../src/rpc/port.ts";
+import { batchOf, textsOf } from "../../kit/http/raw-stream.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { random } from "../../kit/seeds.ts";
+
+const MIB = 1024 * 1024;
+const CALL = { timeoutMs: 10_000 };
+const STOPPED = new HedgerowError("stopped", "the node is stopping");
+
+/** An endpoint whose client reads `source`, or else what it writes. */
+function setUp(source?: AsyncIterator<Incoming>, containerBytes = Infinity) {
+  const clock = new ManualClock();
+  const memory = new ClientMemory(clock, silentLogger, { containerBytes, spillBytes: 0 });
+  const start = (written: Replies) => source ?? written;
+  const options = { clock, memory, maxMessageBytes: 4 * MIB, start, endsWithReads: false };
+  const endpoint = new StreamEndpoint(options);
+  return {
+    endpoint,
+    memory,
+    async write(number: number, messages: readonly (string | Uint8Array)[], end = false) {
+      const request = { sequence: BigInt(number), messages: batchOf(messages), end };
+      return await endpoint.write(create(WriteStreamRequestSchema, request), CALL);
+    },
+    async read(number: number, call = CALL) {
+      const request = create(ReadStreamRequestSchema, { sequence: BigInt(number) });
+      return create(ReadStreamResponseSchema, await endpoint.read(request, call));
+    },
+    /** Runs all that is ready, then moves the clock. */
+    async pass(ms = 0) {
+      await new Promise(setImmediate);
+      clock.pass(ms);
+      await new Promise(setImmediate);
+    },
+  };
+}
+
+function mailboxOf(...values: Incoming[]): Mailbox<Incoming> {
+  const mailbox = new Mailbox<Incoming>({});
+  for (const value of values) mailbox.put(value, () => {});
+  return mailbox;
+}
+
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => "ok",
+    (error: HedgerowError) => error.code,
+  );
+
+test("retried, hedged and late calls deliver each message once and in order", async () => {
+  const { write, read, pass, endpoint, memory } = setUp();
+  const twins: Promise<unknown>[] = [];
+  const late: (() => Promise<unknown>)[] = [];
+  /** Makes the call up to three times, and uses any one response. Another copy arrives later. */
+  const unreliable = <T>(call: () => Promise<T>) => {
+    const calls = Array.from({ length: 1 + Math.floor(3 * random()) }, call);
+    twins.push(...calls.map(codeOf));
+    late.push(call);
+    return calls[Math.floor(random() * calls.length)] as Promise<T>;
+  };
+  const sent: string[] = [];
+  const sending = (async () => {
+    for (let number = 1; number <= 300; number++) {
+      const padding = random() < 0.2 ? 200_000 : 0;
+      const count = Math.floor(5 * random());
+      const batch = Array.from({ length: count }, (_, i) => `${number}.${i}`.padEnd(padding));
+      sent.push(...batch);
+      while (!(await unreliable(() => write(number, batch, number === 300))).accepted);
+      if (random() < 0.3) await pass();
+    }
+  })();
+  const received: string[] = [];
+  const reading = (async () => {
+    for (let number = 1; ; number++) {
+      const response = await unreliable(() => read(number));
+      received.push(...textsOf(response));
+      if (response.end) return response.failure;
+      while (random() < 0.7) await pass();
+    }
+  })();
+  while (Bun.peek.status(reading) === "pending") {
+    await pass(random() < 0.3 ? 2_000 : 0);
+    const [call] = late.splice(Math.floor(random() * late.length), 1);
+    if (call !== undefined) twins.push(codeOf(call()));
+  }
+  await sending;
+  expect(await reading).toBeUndefined();
+  expect(received).toEqual(sent);
+  endpoint.cut(STOPPED);
+  expect(await Promise.all(twins)).toContain("conflict");
+  expect(memory.used.streams).toBe(0);
+});
+
+test("a lone message waits for no timer, and hedged reads that time out share one empty response", async () => {
+  const { write, read, pass } = setUp();
+  const first = read(1);
+  await pass(1_500);
+  const hedge = read(1);
+  await pass(500);
+  await write(1, ["a"]);
+  expect((await Promise.all([first, hedge, read(1)])).map(textsOf)).toEqual([[], [], []]);
+  await pass();
+  expect(textsOf(await read(2))).toEqual(["a"]);
+
+  const waiting = read(3);
+  await write(2, ["b"]);
+  await pass();
+  expect(textsOf(await waiting)).toEqual(["b"]);
+  const short = read(4, { timeoutMs: 100 });
+  await pass(90);
+  expect(await short).toMatchObject({ parts: [], end: false });
+});
+
+test("without a reader the endpoint holds a few batches, and responses have 1 MiB or one message", async () => {
+  const { write, read, pass, memory } = setUp();
+  const batch = Array.from({ length: 1_000 }, () => new Uint8Array(1_000));
+  for (const number of [1, 2]) await write(number, batch);
+  const blocked = write(3, [new Uint8Array(4 * MIB)]);
+  await pass(2_000);
+  expect(await blocked).toEqual({});
+  expect(memory.used.streams).toBeWithin(2 * MAX_BATCH_BYTES - 50_000, 3 * MAX_BATCH_BYTES);
+
+  const retried = write(3, [new Uint8Array(4 * MIB)]);
+  const counts: number[] = [];
+  for (const number of [1, 2, 3]) {
+    counts.push(textsOf(await read(number)).length);
+    await pass();
+  }
+  expect(await retried).toEqual({ accepted: true });
+  expect(counts).toEqual([1_044, 956, 1]);
+});
+
+test("a node that is short of memory refuses large batches, gathers little, and still passes small ones", async () => {
+  const { write, read, pass, memory } = setUp(undefined, 1);
+  await write(1, Array(100).fill(new Uint8Array(1_000)));
+  memory.take("watches", memory.limit);
+  await pass();
+  expect(textsOf(await read(1)).length).toBeLessThan(10);
+  for (let number = 2, count = 1; count > 0; number++) {
+    const reading = read(number);
+    await pass(2_000);
+    count = textsOf(await reading).length;
+  }
+  expect(await codeOf(write(2, [new Uint8Array(10_000)]))).toBe("overloaded");
+  expect(await write(2, ["small"])).toEqual({ accepted: true });
+});
+
+test("a failure follows the messages, and each member's replies and failure form one part", async () => {
+  const reply = (node: string, text: string) => ({ node, data: Buffer.from(text) });
+  const source = mailboxOf(reply("a", "1"), reply("b", "2"), reply("a", "3"));
+  source.put({ node: "a", error: new HedgerowError("handler_failed", "no disk") }, () => {});
+  source.end({ error: STOPPED });
+  const { read, pass } = setUp(source);
+  await read(0);
+  await pass();
+  const response = await read(1);
+  expect(textsOf(response)).toEqual(["a 1", "a 3", "a handler_failed: no disk", "b 2"]);
+  expect(response).toMatchObject({ end: true, failure: { code: "stopped" } });
+});
+
+test("a cut fails waiting and later calls, even after the source's end, and leaves the source", async () => {
+  const ended = mailboxOf(Buffer.from("unread"));
+  ended.end("done");
+  const full = mailboxOf(...Array(3).fill(new Uint8Array(MIB)));
+  for (const source of [ended, full]) {
+    const { endpoint, write, read, pass, memory } = setUp(source);
+    await write(1, ["dropped"], false);
+    const waiting = write(2, ["waits"], true);
+    await pass();
+    endpoint.cut(STOPPED);
+    expect(await waiting).toEqual({ closed: true });
+    expect(await read(1)).toMatchObject({ parts: [], end: true, failure: { code: "stopped" } });
+    expect(await codeOf(endpoint.written.next())).toBe("stopped");
+    await pass();
+    expect([source.size, memory.used.streams]).toEqual([0, 0]);
+  }
+});
+
+test("a call with a wrong number or size is refused, and changes nothing", async () => {
+  const { write, read, pass } = setUp();
+  const half = new Uint8Array(MIB / 2);
+  const calls = [
+    write(0, ["a"]),
+    write(2, ["a"]),
+    read(2),
+    write(1, [half, half]),
+    write(1, [new Uint8Array(4 * MIB + 1)]),
+  ];
+  const codes = ["invalid_argument", "conflict", "conflict", "too_large", "too_large"];
+  expect(await Promise.all(calls.map(codeOf))).toEqual(codes);
+  await write(1, ["b"], true);
+  expect(await write(2, ["after the end"])).toEqual({ closed: true });
+  await pass();
+  expect(textsOf(await read(1))).toEqual(["b"]);
+});

@@ -15,6 +15,7 @@ import {
 } from "../rpc/port.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import { DEFAULT_STREAM_LIMITS } from "../peers/link/limits.ts";
+import type { Link } from "../peers/link/link.ts";
 import { openLoopback } from "../peers/link/loopback.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
@@ -74,6 +75,7 @@ export class Streams {
   readonly #openings: CallLimiter;
   /** Streams from other nodes to this one as the leader. */
   readonly #leaderStreams = new Set<ServedStream>();
+  readonly #loopbacks = new Set<Link>();
 
   constructor(private readonly options: StreamsOptions) {
     const { onStream, onStreamBroadcast, runtime, logger, shutdown } = options;
@@ -229,7 +231,7 @@ export class Streams {
     const here = { self, limits, logger, clock: runtime.clock, routes: this.streamRoutes };
     const open = () =>
       to === self
-        ? openLoopback(here, kind, opening, input, call)
+        ? openLoopback({ ...here, loopbacks: this.#loopbacks }, kind, opening, input, call)
         : peers.stream(to, kind, opening, input, call);
     // The stream outlives its opening, so the stream belongs to the surrounding span.
     return traceWithin(`open ${kind.name} stream`, inCurrentTrace(open));

@@ -37,6 +37,8 @@ export interface LinkStreamsOptions {
   /** Streams that the other side may open, by kind. Absent on the side that opens streams. */
   readonly routes?: ReadonlyMap<string, StreamRoute>;
   readonly limits?: StreamLimits | undefined;
+  /** Returns the number of streams that share the credit. Default: those of this link. */
+  readonly countSharing?: (() => number) | undefined;
   /** Counts the streams. Default: not counted. */
   readonly traffic?: StreamTraffic | undefined;
 }
@@ -208,7 +210,7 @@ export class LinkStreams implements StreamTransport {
   }
 
   window(): number {
-    return windowBytes(this.limits, this.#streams.size);
+    return windowBytes(this.limits, this.options.countSharing?.() ?? this.#streams.size);
   }
 
   keep(bytes: number): void {

@@ -20,17 +20,26 @@ interface LoopbackOptions {
   readonly self: string;
   readonly routes: readonly StreamRoute[];
   readonly limits?: StreamLimits | undefined;
+  /** The node's open loopbacks, which share their credit like the streams of one link. Default: only this one. */
+  readonly loopbacks?: Set<Link>;
 }
 
 /** Opens a stream from a node to itself, with the same limits and errors as a stream to another node. */
 export function openLoopback<H extends DescMessage>(
-  { clock, logger, self: peer, routes, limits }: LoopbackOptions,
+  { clock, logger, self: peer, routes, limits, loopbacks = new Set() }: LoopbackOptions,
   kind: StreamKind<H>,
   opening: MessageInitShape<H>,
   input: PeerStreamInput,
   options: StreamCallOptions = {},
 ): Promise<Received> {
-  const shared = { clock, logger, peer, limits, isSilent: true };
+  const shared = {
+    clock,
+    logger,
+    peer,
+    limits,
+    isSilent: true,
+    countSharing: () => loopbacks.size,
+  };
   const client = new Link(shared);
   const server = new Link({
     ...shared,
@@ -38,7 +47,11 @@ export function openLoopback<H extends DescMessage>(
   });
   void carry(clock, client, server);
   void carry(clock, server, client);
-  const over = () => client.close(new HedgerowError("canceled", "the stream has ended"));
+  loopbacks.add(client);
+  const over = () => {
+    loopbacks.delete(client);
+    client.close(new HedgerowError("canceled", "the stream has ended"));
+  };
   const onEnd = (error: HedgerowError | null) => {
     over();
     options.onEnd?.(error);

@@ -74,9 +74,13 @@ export class StreamDelivery {
       throw this.#failedError(grant, outcome.value.text || outcome.value.code);
     // A process that has called for the stream may have taken messages, whatever it reports.
     if (outcome.case !== "lost" && !this.#endpoint.hasStarted) return outcome.case;
+    throw this.lostProcessError();
+  }
+
+  lostProcessError(): HedgerowError {
     const problem = `the attached process on ${this.parts.node.config.address} ended during the stream`;
     const message = `${this.#call}: ${problem}: check which messages took effect`;
-    throw new HedgerowError("outcome_unknown", message);
+    return new HedgerowError("outcome_unknown", message);
   }
 
   /** Leaves the remaining messages unread, so other processes do not wait for this one. */

@@ -86,7 +86,7 @@ export class StreamRelay {
       const delivered = new AbortController();
       void this.#failAtEndOf(grant, delivery, delivered.signal);
       const outcome = await delivery.deliver(grant).finally(() => delivered.abort());
-      if (outcome === "refused") throw this.#lostGrantError(grant);
+      if (outcome === "refused") throw this.#lostGrantError(grant, delivery);
       if (outcome === "handled") return;
     }
   }
@@ -107,7 +107,8 @@ export class StreamRelay {
   ): Promise<void> {
     const { grants, waiters } = this.parts;
     while (!delivered.aborted) {
-      if (!grants.holdsLeadership(grant)) return delivery.fail(this.#lostGrantError(grant));
+      if (!grants.holdsLeadership(grant))
+        return delivery.fail(this.#lostGrantError(grant, delivery));
       await waiters.wait(Infinity, delivered);
     }
   }
@@ -174,13 +175,10 @@ export class StreamRelay {
   }
 
   /** The grant of a killed process ends before its attachment. */
-  #lostGrantError({ attachment }: ListedGrant): HedgerowError {
+  #lostGrantError({ attachment }: ListedGrant, delivery: StreamDelivery): HedgerowError {
+    if (attachment.detachedAt === null && attachment.seemsDead) return delivery.lostProcessError();
     const process = `the attached process on ${this.parts.node.config.address}`;
-    if (attachment.detachedAt !== null || !attachment.seemsDead)
-      return notLeaderError(`streamToLeader: ${process} does not lead any more`);
-    const problem = `${process} ended during the stream`;
-    const message = `streamToLeader: ${problem}: check which messages took effect`;
-    return new HedgerowError("outcome_unknown", message);
+    return notLeaderError(`streamToLeader: ${process} does not lead any more`);
   }
 }
 

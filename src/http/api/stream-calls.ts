@@ -64,19 +64,20 @@ export class StreamCalls {
           await this.#serve(request.stream, (endpoint) => endpoint.read(request, call)),
       }),
     ];
+    const close = forwarder.route({
+      ...byId,
+      method: closeStream,
+      handle: async ({ stream }) => {
+        if (this.#findHandler(stream)) throw handlerEndsError();
+        this.#senders.get(stream)?.close();
+        return {};
+      },
+    });
     this.routes = [
       serve(openStream, async (request, call) => this.#open(request, call)),
       ...polls.map((route) => this.#limited(route)),
-      forwarder.route({
-        ...byId,
-        method: closeStream,
-        handle: async ({ stream }) => {
-          if (this.#findHandler(stream)) throw handlerEndsError();
-          this.#senders.get(stream)?.close();
-          return {};
-        },
-      }),
-    ].map((route) => (route.method === closeStream ? ignoringGone(route) : route));
+      ignoringGone(close),
+    ];
   }
 
   /** Ends all streams, and with them the calls that wait. */
@@ -136,7 +137,7 @@ export class StreamCalls {
     if (sender !== undefined) return sender.serve(call);
     const handler = this.#findHandler(id);
     if (handler !== undefined) return call(handler);
-    const problem = "the stream has ended, or got no call for 10 s";
+    const problem = "the stream has ended, or got no call for too long";
     throw new HedgerowError("not_found", `${problem}: open a new one`);
   }
 

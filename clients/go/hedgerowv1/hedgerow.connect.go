@@ -315,6 +315,7 @@ type HedgerowServiceClient interface {
 	// batch. Send one call at a time. Safe to repeat.
 	//
 	// - `not_found`: the stream is gone. The other side may have received your messages.
+	// - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
 	WriteStream(context.Context, *WriteStreamRequest) (*WriteStreamResponse, error)
 	// Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
 	// time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
@@ -1822,6 +1823,7 @@ type HedgerowServiceHandler interface {
 	// batch. Send one call at a time. Safe to repeat.
 	//
 	// - `not_found`: the stream is gone. The other side may have received your messages.
+	// - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
 	WriteStream(context.Context, *WriteStreamRequest) (*WriteStreamResponse, error)
 	// Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
 	// time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.

@@ -576,7 +576,7 @@ func (x *NodeProcesses) GetLastHandlerFailure() *HandlerFailure {
 // A message whose handler in an attached process has failed.
 type HandlerFailure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `send`, `key` or `broadcast`.
+	// `send`, `key`, `broadcast`, `stream` or `stream_broadcast`.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name from `AttachRequest.process`.
 	Process string `protobuf:"bytes,2,opt,name=process,proto3" json:"process,omitempty"`
@@ -584,7 +584,7 @@ type HandlerFailure struct {
 	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// Time since the failure.
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
-	// Number of failed messages of this kind at this node, since the node's start.
+	// Number of failed handlers of this kind at this node, since the node's start.
 	Count         uint64 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11553,7 +11553,7 @@ type ProcessRoles struct {
 	// Whether the process handles messages to the owner of a key. Needs `owns`.
 	HandlesKey bool `protobuf:"varint,5,opt,name=handles_key,json=handlesKey,proto3" json:"handles_key,omitempty"`
 	// Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
-	// `leads`. A process that leads without `handles_send` always counts as having one.
+	// `leads`. A process that leads without `handles_send` and `handles_stream` always counts as having one.
 	HasLeaderTask *bool `protobuf:"varint,6,opt,name=has_leader_task,json=hasLeaderTask,proto3,oneof" json:"has_leader_task,omitempty"`
 	// Whether the process handles streams to the leader. Needs `leads`.
 	HandlesStream *bool `protobuf:"varint,7,opt,name=handles_stream,json=handlesStream,proto3,oneof" json:"handles_stream,omitempty"`

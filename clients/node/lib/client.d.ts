@@ -2292,7 +2292,7 @@ declare const NodeProcessesSchema: GenMessage<NodeProcesses>;
  */
 type HandlerFailure = Message<"hedgerow.v1.HandlerFailure"> & {
     /**
-     * `send`, `key` or `broadcast`.
+     * `send`, `key`, `broadcast`, `stream` or `stream_broadcast`.
      *
      * @generated from field: string kind = 1;
      */
@@ -2316,7 +2316,7 @@ type HandlerFailure = Message<"hedgerow.v1.HandlerFailure"> & {
      */
     age?: Duration | undefined;
     /**
-     * Number of failed messages of this kind at this node, since the node's start.
+     * Number of failed handlers of this kind at this node, since the node's start.
      *
      * @generated from field: uint64 count = 5;
      */
@@ -7106,7 +7106,7 @@ type ProcessRoles = Message<"hedgerow.v1.ProcessRoles"> & {
     handlesKey: boolean;
     /**
      * Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
-     * `leads`. A process that leads without `handles_send` always counts as having one.
+     * `leads`. A process that leads without `handles_send` and `handles_stream` always counts as having one.
      *
      * @generated from field: optional bool has_leader_task = 6;
      */
@@ -7991,6 +7991,7 @@ declare const HedgerowService: GenService<{
      * batch. Send one call at a time. Safe to repeat.
      *
      * - `not_found`: the stream is gone. The other side may have received your messages.
+     * - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.WriteStream
      */

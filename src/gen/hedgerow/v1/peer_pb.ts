@@ -641,14 +641,15 @@ export type HandlerSet = Message<"hedgerow.v1.HandlerSet"> & {
   ageMs: number;
 
   /**
-   * Those of `keys`, `leadership` and `broadcasts` whose messages the process may get.
+   * Those of `keys`, `leadership` and `broadcasts` whose messages the process may get. Since 0.7.0 also `streams`
+   * (to the leader) and `streamBroadcasts`.
    *
    * @generated from field: repeated string roles = 3;
    */
   roles: string[];
 
   /**
-   * Those of `onKey`, `onSend` and `onBroadcast` that it has.
+   * Those of `onKey`, `onSend`, `onBroadcast`, `onStream` and `onStreamBroadcast` that it has.
    *
    * @generated from field: repeated string handlers = 4;
    */

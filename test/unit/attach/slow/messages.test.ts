@@ -50,13 +50,14 @@ test("a message from any node reaches the process that leads or owns, and its re
   expect(await toLeader).toBe(`handler_failed: ${"x".repeat(500)}`);
 });
 
-test("without a process, messages fail with unavailable, and streams get no built-in reply", async () => {
+test("without a process, messages fail with unavailable, and without a handler streams get no built-in reply", async () => {
   const { api, url } = await attachingNode(WITH_SHARDS);
   const calls = [api.send({}, LATE_REFUSAL), api.sendToOwner({ key: "k" }, LATE_REFUSAL)];
   expect(await Promise.all(calls.map(outcomeOf))).toEqual([
     expect.stringMatching(/^unavailable: send: no attached process/),
     expect.stringMatching(/^unavailable: sendToOwner: no node owns/),
   ]);
+  await RawProcess.attach(url, LEADER);
   const streamed = await fetch(`${url}/streamsend`, { method: "POST" });
   expect([streamed.status, await streamed.text()]).toEqual([
     501,

@@ -196,6 +196,7 @@ class HedgerowService(Protocol):
         batch. Send one call at a time. Safe to repeat.
 
         - `not_found`: the stream is gone. The other side may have received your messages.
+        - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1991,6 +1992,7 @@ class HedgerowServiceClient(ConnectClient):
         batch. Send one call at a time. Safe to repeat.
 
         - `not_found`: the stream is gone. The other side may have received your messages.
+        - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
         """
         return await self.execute_unary(
             request=request,
@@ -3660,6 +3662,7 @@ class HedgerowServiceSync(Protocol):
         batch. Send one call at a time. Safe to repeat.
 
         - `not_found`: the stream is gone. The other side may have received your messages.
+        - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -5453,6 +5456,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         batch. Send one call at a time. Safe to repeat.
 
         - `not_found`: the stream is gone. The other side may have received your messages.
+        - `conflict`: the sequence skips a number, or names a response after which you have asked for the next one.
         """
         return self.execute_unary(
             request=request,

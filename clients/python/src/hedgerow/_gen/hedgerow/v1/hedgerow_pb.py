@@ -367,7 +367,7 @@ class HandlerFailure(Message[_HandlerFailureFields]):
 
     Attributes:
         kind:
-            `send`, `key` or `broadcast`.
+            `send`, `key`, `broadcast`, `stream` or `stream_broadcast`.
 
             ```proto
             string kind = 1;
@@ -391,7 +391,7 @@ class HandlerFailure(Message[_HandlerFailureFields]):
             optional google.protobuf.Duration age = 4;
             ```
         count:
-            Number of failed messages of this kind at this node, since the node's start.
+            Number of failed handlers of this kind at this node, since the node's start.
 
             ```proto
             uint64 count = 5;
@@ -7991,7 +7991,7 @@ class ProcessRoles(Message[_ProcessRolesFields]):
             ```
         has_leader_task:
             Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
-            `leads`. A process that leads without `handles_send` always counts as having one.
+            `leads`. A process that leads without `handles_send` and `handles_stream` always counts as having one.
 
             ```proto
             optional bool has_leader_task = 6;

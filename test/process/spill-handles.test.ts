@@ -231,6 +231,15 @@ test(
       client.spillFind({ store: second }).catch(() => null),
     );
 
+    // A forwarded call reaches the new process before it has joined. Only a member announces its stop.
+    await until("both nodes list the new process and each other", async () => {
+      const [own, seen] = [await owner.status(), await entry.status()];
+      const listsEntry = own?.members?.some(({ address }) => address === entry.address);
+      const [ownStart, seenStart] = [own, seen].map(
+        (status) => status?.members?.find(({ address }) => address === owner.address)?.incarnation,
+      );
+      return listsEntry && ownStart === seenStart;
+    });
     owner.signal("SIGTERM");
     await owner.exited();
     await until("the second store is gone", () => isGone(second));

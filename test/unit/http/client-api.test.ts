@@ -237,9 +237,10 @@ describe.each([
     const client = clientOver(appKit({ broadcastStream }), protocol, binary);
     const outcomes: unknown[] = [];
     const broken = await (async () => {
-      for await (const { outcome } of client.broadcast({})) outcomes.push(outcome);
+      for await (const { outcome, errorCode } of client.broadcast({}))
+        outcomes.push({ ...outcome, errorCode });
     })().catch((thrown) => fromConnectError(thrown).code);
-    expect(outcomes).toEqual([{ case: "error", value: "no answer" }]);
+    expect(outcomes).toEqual([{ case: "error", value: "no answer", errorCode: "unavailable" }]);
     expect(broken).toBe("stopped");
   });
 

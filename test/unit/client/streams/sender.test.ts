@@ -1,0 +1,205 @@
+import { expect, test } from "bun:test";
+import type { StreamInput, StreamOptions } from "../../../../src/api/messages.ts";
+import { ClientStreams } from "../../../../src/client/streams/client-streams.ts";
+import { CallGate } from "../../../../src/concurrency/call-gate.ts";
+import { HedgerowError } from "../../../../src/errors.ts";
+import { batchOf, outcomeOf, ScriptedTransfers, settled, textsOf } from "../scripted-transfers.ts";
+
+const MIB = 2 ** 20;
+const OPENED = { stream: "s", maxMessageBytes: MIB };
+const partsOf = (...texts: string[]) => [{ messages: batchOf(...texts) }];
+
+function scriptedStreams() {
+  const calls = new ScriptedTransfers();
+  return { calls, streams: new ClientStreams(calls, new CallGate()) };
+}
+
+async function openStream(input: StreamInput, options?: StreamOptions) {
+  const { calls, streams } = scriptedStreams();
+  const replies = streams.toLeader(input, options);
+  await calls.last("openStream").respond(OPENED);
+  return { calls, streams, replies };
+}
+
+/** An input that never ends, and notes when it is left. */
+function endlessInput() {
+  const seen = { isLeft: false };
+  function* input() {
+    try {
+      for (;;) yield new Uint8Array(MIB);
+    } finally {
+      seen.isLeft = true;
+    }
+  }
+  return { seen, input: input() };
+}
+
+/** A stream with 16 MiB of unread replies. */
+async function fullStream(input: StreamInput) {
+  const opened = await openStream(input);
+  const parts = partsOf("a", "b", "c".repeat(MIB));
+  for (let i = 0; i < 16; i++) await opened.calls.last("readStream").respond({ parts });
+  return opened;
+}
+
+test("the first message leaves at once, the others gather, and a batch is repeated until it is accepted", async () => {
+  const { calls, replies } = await openStream(["a", "b", "c"]);
+  await calls.last("writeStream").respond({});
+  await calls.last("writeStream").respond({ accepted: true });
+  await calls.last("writeStream").respond({ accepted: true });
+  const writes = calls.all("writeStream").map(({ request }) => request);
+  expect(writes.map(({ sequence, messages, end }) => [sequence, textsOf(messages), end])).toEqual([
+    [1n, ["a"], false],
+    [1n, ["a"], false],
+    [2n, ["b", "c"], true],
+  ]);
+  await calls.last("readStream").respond({});
+  await calls.last("readStream").respond({ parts: partsOf("A", ""), end: true });
+  expect(calls.all("readStream").map(({ request }) => request.sequence)).toEqual([1n, 2n]);
+  expect(calls.all("closeStream")).toHaveLength(1);
+  expect(await outcomeOf(replies)).toEqual(["A", "", "end"]);
+});
+
+test.each([
+  ["not_leader", "not_leader"],
+  ["a_later_code", "outcome_unknown"],
+])(
+  "the failure %s comes after the replies as %s, and closed stops the input",
+  async (code, seen) => {
+    const { input, seen: inputSeen } = endlessInput();
+    const { calls, replies } = await openStream(input);
+    await calls.last("writeStream").respond({ closed: true });
+    expect([inputSeen.isLeft, calls.all("writeStream").length]).toEqual([true, 1]);
+    await calls.last("readStream").respond({ parts: partsOf("A"), end: true, failure: { code } });
+    expect(await outcomeOf(replies)).toEqual(["A", seen]);
+  },
+);
+
+test.each([
+  ["readStream", "not_found", "outcome_unknown"],
+  ["writeStream", "unavailable", "outcome_unknown"],
+  ["readStream", "timeout", "outcome_unknown"],
+  ["writeStream", "forbidden", "forbidden"],
+] as const)("if %s fails with %s, the stream fails with %s", async (method, code, seen) => {
+  const { calls, replies } = await openStream(["a"]);
+  await calls.last(method).fail(code);
+  await calls.last("closeStream").fail("unavailable");
+  expect(await outcomeOf(replies)).toEqual([seen]);
+});
+
+test("a response with invalid offsets cuts the stream", async () => {
+  const { calls, replies } = await openStream([]);
+  const messages = { values: new Uint8Array(1) };
+  await calls.last("readStream").respond({ parts: [{ messages }], end: true });
+  expect(await outcomeOf(replies)).toEqual(["outcome_unknown"]);
+});
+
+test("a stream that cannot be opened keeps the code of its error, and reads no input", async () => {
+  const { calls, streams } = scriptedStreams();
+  const input = ["a"].values();
+  const replies = streams.toLeader(input);
+  await calls.last("openStream").fail("unavailable");
+  expect([await outcomeOf(replies), [...input]]).toEqual([["unavailable"], ["a"]]);
+});
+
+test("an error of the input, or an invalid message, cancels the stream and reaches its reader", async () => {
+  function* failing() {
+    yield "a";
+    throw new Error("no more");
+  }
+  const inputs = [failing(), [new Uint8Array(MIB + 1)], [7 as never]];
+  for (const [i, seen] of ["Error: no more", "too_large", "invalid_argument"].entries()) {
+    const { calls, replies } = await openStream(inputs[i] ?? []);
+    expect(await outcomeOf(replies)).toEqual([seen]);
+    expect(calls.all("writeStream").filter(({ request }) => request.end)).toEqual([]);
+    expect(calls.all("closeStream")).toHaveLength(1);
+  }
+});
+
+test("a signal, a timeout and the client's close each end a stream with their code", async () => {
+  const end = new AbortController();
+  const canceled = await openStream([], { signal: end.signal });
+  end.abort(new HedgerowError("claim_lost", "a lock's reason says that nothing was done"));
+  const timed = await openStream([], { timeoutMs: 500 });
+  await timed.calls.pass(500);
+  const stopped = await openStream([]);
+  stopped.streams.cancelAll(new HedgerowError("stopped", "the client is closed"));
+  const all = [canceled, timed, stopped];
+  const outcomes = await Promise.all(all.map(({ replies }) => outcomeOf(replies)));
+  expect(outcomes.flat()).toEqual(["outcome_unknown", "timeout", "stopped"]);
+  expect(all.map(({ calls }) => calls.all("closeStream").length)).toEqual([1, 1, 1]);
+});
+
+test("leaving the loop ends a waiting step, and leaves an input that waits for its next message", async () => {
+  let isLeft = false;
+  const waiting: AsyncIterableIterator<string> = {
+    [Symbol.asyncIterator]: () => waiting,
+    next: () => new Promise(() => {}),
+    async return() {
+      isLeft = true;
+      throw new Error("no reader gets this");
+    },
+  };
+  const { calls, replies } = await openStream(waiting, { timeoutMs: 60_000 });
+  const step = replies.next();
+  await settled(replies.return?.());
+  await calls.pass(0);
+  expect([(await step).done, isLeft, calls.clock.timers.size]).toEqual([true, true, 0]);
+  expect(calls.all("closeStream")).toHaveLength(1);
+});
+
+test("with a full buffer a sender only keeps the stream alive, until the program reads", async () => {
+  const { calls, replies } = await fullStream([]);
+  const later = () =>
+    calls
+      .all("readStream")
+      .slice(16)
+      .map(({ request }) => request.sequence);
+  for (let i = 0; i < 20; i++) {
+    await calls.pass(2_000);
+    await calls.last("readStream").respond({});
+  }
+  await settled(replies.next());
+  expect(later()).toEqual([...Array(20).fill(0n), 17n]);
+  expect(calls.all("closeStream")).toEqual([]);
+});
+
+test("a blocked sender that has never read a reply fails after 2 s", async () => {
+  const { input, seen } = endlessInput();
+  const { calls, replies } = await fullStream(input);
+  await calls.pass(1_999);
+  expect(seen.isLeft).toBe(false);
+  await calls.pass(1);
+  expect(seen.isLeft).toBe(true);
+  expect((await outcomeOf(replies)).slice(3 * 16)).toEqual(["too_large"]);
+});
+
+test("a blocked sender that reads slowly fails 30 s after its last reply", async () => {
+  const { input, seen } = endlessInput();
+  const { calls, replies } = await fullStream(input);
+  await settled(replies.next());
+  await calls.last("readStream").respond({ parts: partsOf("d".repeat(MIB)) });
+  await calls.pass(29_000);
+  await replies.next(); // from the same batch, so the buffer stays full
+  await calls.pass(29_999);
+  expect(seen.isLeft).toBe(false);
+  await calls.pass(1);
+  expect(seen.isLeft).toBe(true);
+});
+
+test("a member's failure is its last reply, and an empty list of members makes no call", async () => {
+  const { calls, streams } = scriptedStreams();
+  expect(await Array.fromAsync(streams.toAll(["a"], { onlySendTo: [] }))).toEqual([]);
+  expect(calls.all("openStream")).toEqual([]);
+  const replies = Array.fromAsync(streams.toAll([], { skipSelf: true }));
+  expect(calls.last("openStream").request.members).toMatchObject({ skipSelf: true });
+  await calls.last("openStream").respond(OPENED);
+  const failed = { node: "x", messages: batchOf("a"), failure: { code: "handler_failed" } };
+  const parts = [failed, { node: "y", messages: batchOf("b") }];
+  await calls.last("readStream").respond({ parts, end: true });
+  expect(await replies).toMatchObject([
+    { node: "x", data: Uint8Array.of(97) },
+    { node: "x", error: { code: "handler_failed" } },
+    { node: "y", data: Uint8Array.of(98) },
+  ]);
+});

@@ -100,7 +100,12 @@ export async function plainCall(
       return await connectionTo(options).unary(method, attempt.signal, undefined, header, message);
     }
     const response = await post(options, method, header, request, attempt.signal);
-    const bytes = await readAllBytes(response.body, MAX_BYTES);
+    // With the length, each chunk is garbage at once, which is cheaper to collect.
+    const bytes = await readAllBytes(
+      response.body,
+      MAX_BYTES,
+      response.header.get("content-length"),
+    );
     return { header: response.header, message: codecOf(method).response.parse(bytes) };
   } catch (error) {
     const { ended } = attempt;

@@ -21,6 +21,11 @@ const RESPONSE_MS = 5_000;
 const IDLE_MS = 15 * 60_000;
 /** Megabytes of a connection's buffers. Node's default of 10 refuses streams beside large messages. */
 const MAX_SESSION_MEMORY = 1_000;
+/**
+ * Flow-control windows in bytes. With the default of 64 KiB a batch of records takes 16 round trips. A stream whose consumer
+ * sleeps holds up to its window.
+ */
+const WINDOW_BYTES = { stream: 256 * 1024, connection: 1024 * 1024 };
 
 export interface Http2ConnectionEvents {
   /** Called when the server has responded to the connection or a ping. */
@@ -58,13 +63,15 @@ export class NodeHttp2Connection {
     tls: ConnectTls,
     private readonly events: Http2ConnectionEvents,
   ) {
-    const session = connect(origin, { ...tls, maxSessionMemory: MAX_SESSION_MEMORY });
+    const settings = { initialWindowSize: WINDOW_BYTES.stream };
+    const session = connect(origin, { ...tls, settings, maxSessionMemory: MAX_SESSION_MEMORY });
     this.#session = session;
     // This listener stays for good. Node emits the error when the socket closes, which a frozen server delays.
     session.on("error", (error) => this.destroy(error));
     session.on("close", () => this.destroy(new Error("the server has closed it")));
     session.once("remoteSettings", () => {
       this.#hasConnected = this.#isOpen;
+      if (this.#hasConnected) session.setLocalWindowSize(WINDOW_BYTES.connection);
       this.noteAlive();
     });
     session.on("goaway", (_code, lastStreamId) => {

@@ -27,7 +27,7 @@ export class RemoteSpillReader implements SpillReader {
     const fetcher = new Fetcher(this.#store, this.#options.signal);
     const batches = this.#fetchAll(fetcher);
     abandoned.register(batches, fetcher);
-    return onLeave(batches, () => fetcher.end());
+    return onLeave(batches, () => fetcher.leave());
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<Uint8Array> {
@@ -51,7 +51,7 @@ export class RemoteSpillReader implements SpillReader {
         operation.check();
       }
     } catch (error) {
-      if (!fetcher.hasEnded) throw error;
+      if (!fetcher.isLeft) throw error;
     } finally {
       fetcher.end();
     }
@@ -75,7 +75,8 @@ export class RemoteSpillReader implements SpillReader {
 /** The calls of one iteration. It has no reference to the iteration. */
 class Fetcher {
   readonly operation: Operation;
-  hasEnded = false;
+  /** Whether the program has left the loop, and so gets no error. */
+  isLeft = false;
   readonly #keepAlive: KeepAlive;
 
   constructor(
@@ -97,8 +98,12 @@ class Fetcher {
     return response;
   }
 
+  leave(): void {
+    this.isLeft = true;
+    this.end();
+  }
+
   end(): void {
-    this.hasEnded = true;
     this.#keepAlive.stop();
     this.operation.abandon();
   }

@@ -9,6 +9,13 @@ import { STALL_PROOF } from "../started.ts";
 
 const text = (data: Uint8Array) => new TextDecoder().decode(data);
 
+async function* echo(messages: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const message of messages) {
+    if (text(message) === "fail") throw new Error("asked to fail");
+    yield message;
+  }
+}
+
 /** Nodes in this process with HTTP listeners, and with the handlers that the suite's cases expect. */
 export class SuiteCluster implements AsyncDisposable {
   readonly nodes: Hedgerow[] = [];
@@ -41,6 +48,8 @@ export class SuiteCluster implements AsyncDisposable {
       onSend: (data) => `leader: ${text(data)}`,
       onKey: (data) => `owner: ${text(data)}`,
       onBroadcast: (data) => `member: ${text(data)}`,
+      onStream: echo,
+      onStreamBroadcast: echo,
       ...this.options,
       ...options,
     });

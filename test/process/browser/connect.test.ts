@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { CASES } from "../../kit/cluster-suite/cases.ts";
 import { allOk } from "../../kit/cluster-suite/run-cases.ts";
 import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
+import { TRANSFER_CASES } from "../../kit/cluster-suite/transfer-cases.ts";
 import { bundle, launchChromium, openPage, servePages, testInBrowser } from "./chromium.ts";
 
 declare function run(urls: string[]): Promise<unknown>;
@@ -21,5 +22,7 @@ testInBrowser("in a page, a client of connect passes the suite of the interface"
   await using browser = await launchChromium();
   if (browser === null) throw new Error("Chromium did not start");
   await using page = await openPage(browser, origin);
-  expect(await page.evaluate((urls) => run(urls), cluster.urls)).toEqual(allOk(CASES));
+  expect(await page.evaluate((urls) => run(urls), cluster.urls)).toEqual(
+    allOk({ ...CASES, ...TRANSFER_CASES }),
+  );
 });

@@ -5,6 +5,7 @@ import { CASES } from "../../kit/cluster-suite/cases.ts";
 import { NETWORK_CASES, type NetworkTargets } from "../../kit/cluster-suite/network-cases.ts";
 import { allOk } from "../../kit/cluster-suite/run-cases.ts";
 import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
+import { TRANSFER_CASES } from "../../kit/cluster-suite/transfer-cases.ts";
 import { Project, TIMEOUT_MS } from "./package-kit.ts";
 
 // The suite of `connect` on Node and Deno, with the package's generated files.
@@ -38,7 +39,7 @@ async function runSuite(format: "esm" | "cjs", command: string, ...flags: string
   return JSON.parse(await project.run(command, ...flags, file, JSON.stringify(targets)));
 }
 
-const ALL_OK = allOk({ ...CASES, ...NETWORK_CASES });
+const ALL_OK = allOk({ ...CASES, ...TRANSFER_CASES, ...NETWORK_CASES });
 
 for (const node of NODES) {
   const version = Bun.spawnSync([node, "--version"]).stdout.toString().trim();

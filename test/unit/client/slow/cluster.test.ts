@@ -7,6 +7,7 @@ import { CASES } from "../../../kit/cluster-suite/cases.ts";
 import { NETWORK_CASES, type NetworkTargets } from "../../../kit/cluster-suite/network-cases.ts";
 import { clientsOf, runCase } from "../../../kit/cluster-suite/run-cases.ts";
 import { SuiteCluster } from "../../../kit/cluster-suite/suite-cluster.ts";
+import { TRANSFER_CASES } from "../../../kit/cluster-suite/transfer-cases.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { until } from "../../../kit/wait.ts";
 
@@ -26,10 +27,12 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 describe("on a node", () => {
   for (const [i, [title, check]] of Object.entries(CASES).entries())
     test(title, () => check({ a: follower, b: leader, open: () => cluster.add(), name: `${i}.` }));
+  for (const [title, check] of Object.entries(TRANSFER_CASES))
+    test(title, () => check({ a: follower, name: "transfer" }));
 });
 
 describe("on a client", () => {
-  for (const [title, check] of Object.entries(CASES))
+  for (const [title, check] of Object.entries({ ...CASES, ...TRANSFER_CASES }))
     test(title, () => runCase(connect, (tools) => check(clientsOf(targets.urls, tools))));
   for (const [title, check] of Object.entries(NETWORK_CASES))
     test(title, () => runCase(connect, (tools) => check({ ...targets, ...tools })));

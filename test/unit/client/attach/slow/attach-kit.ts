@@ -1,5 +1,5 @@
 import {
-  type AttachedNode,
+  type AttachedClient,
   type AttachOptions,
   attach,
   silentLogger,
@@ -16,7 +16,7 @@ export async function serveAlone(flags = ATTACH): Promise<ServedNode> {
 }
 
 /** Attaches until the test ends. */
-export async function attachTo(url: string, options: AttachOptions = {}): Promise<AttachedNode> {
+export async function attachTo(url: string, options: AttachOptions = {}): Promise<AttachedClient> {
   const node = await attach(url, { logger: silentLogger, timeoutMs: 60_000, ...options });
   atEnd(() => node.close());
   return node;

@@ -3729,7 +3729,7 @@ async function plainCall(options, method, request, attempt) {
       return await connectionTo(options).unary(method, attempt.signal, undefined, header, message);
     }
     const response = await post(options, method, header, request, attempt.signal);
-    const bytes = await import_protocol2.readAllBytes(response.body, MAX_BYTES2);
+    const bytes = await import_protocol2.readAllBytes(response.body, MAX_BYTES2, response.header.get("content-length"));
     return { header: response.header, message: codecOf(method).response.parse(bytes) };
   } catch (error) {
     const { ended } = attempt;
@@ -7639,7 +7639,7 @@ class RemoteSpillReader {
     const fetcher = new Fetcher(this.#store, this.#options.signal);
     const batches = this.#fetchAll(fetcher);
     abandoned.register(batches, fetcher);
-    return onLeave(batches, () => fetcher.end());
+    return onLeave(batches, () => fetcher.leave());
   }
   [Symbol.asyncIterator]() {
     return new ItemIterator(this.#store.calls.clock, this.batches());
@@ -7663,7 +7663,7 @@ class RemoteSpillReader {
         operation.check();
       }
     } catch (error) {
-      if (!fetcher.hasEnded)
+      if (!fetcher.isLeft)
         throw error;
     } finally {
       fetcher.end();
@@ -7687,7 +7687,7 @@ class RemoteSpillReader {
 class Fetcher {
   store;
   operation;
-  hasEnded = false;
+  isLeft = false;
   #keepAlive;
   constructor(store, signal) {
     this.store = store;
@@ -7704,8 +7704,11 @@ class Fetcher {
     response.catch(() => {});
     return response;
   }
+  leave() {
+    this.isLeft = true;
+    this.end();
+  }
   end() {
-    this.hasEnded = true;
     this.#keepAlive.stop();
     this.operation.abandon();
   }
@@ -12710,6 +12713,7 @@ var QUIET_MS = 5000;
 var RESPONSE_MS2 = 5000;
 var IDLE_MS = 15 * 60000;
 var MAX_SESSION_MEMORY = 1000;
+var WINDOW_BYTES = { stream: 256 * 1024, connection: 1024 * 1024 };
 
 class FailedHandshake extends Error {
 }
@@ -12731,12 +12735,15 @@ class NodeHttp2Connection {
     this.clock = clock;
     this.origin = origin;
     this.events = events;
-    const session = import_node_http2.connect(origin, { ...tls, maxSessionMemory: MAX_SESSION_MEMORY });
+    const settings = { initialWindowSize: WINDOW_BYTES.stream };
+    const session = import_node_http2.connect(origin, { ...tls, settings, maxSessionMemory: MAX_SESSION_MEMORY });
     this.#session = session;
     session.on("error", (error) => this.destroy(error));
     session.on("close", () => this.destroy(new Error("the server has closed it")));
     session.once("remoteSettings", () => {
       this.#hasConnected = this.#isOpen;
+      if (this.#hasConnected)
+        session.setLocalWindowSize(WINDOW_BYTES.connection);
       this.noteAlive();
     });
     session.on("goaway", (_code, lastStreamId) => {

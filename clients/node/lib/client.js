@@ -3466,7 +3466,7 @@ async function plainCall(options, method, request, attempt) {
       return await connectionTo(options).unary(method, attempt.signal, undefined, header, message);
     }
     const response = await post(options, method, header, request, attempt.signal);
-    const bytes = await readAllBytes(response.body, MAX_BYTES2);
+    const bytes = await readAllBytes(response.body, MAX_BYTES2, response.header.get("content-length"));
     return { header: response.header, message: codecOf(method).response.parse(bytes) };
   } catch (error) {
     const { ended } = attempt;
@@ -7364,7 +7364,7 @@ class RemoteSpillReader {
     const fetcher = new Fetcher(this.#store, this.#options.signal);
     const batches = this.#fetchAll(fetcher);
     abandoned.register(batches, fetcher);
-    return onLeave(batches, () => fetcher.end());
+    return onLeave(batches, () => fetcher.leave());
   }
   [Symbol.asyncIterator]() {
     return new ItemIterator(this.#store.calls.clock, this.batches());
@@ -7388,7 +7388,7 @@ class RemoteSpillReader {
         operation.check();
       }
     } catch (error) {
-      if (!fetcher.hasEnded)
+      if (!fetcher.isLeft)
         throw error;
     } finally {
       fetcher.end();
@@ -7412,7 +7412,7 @@ class RemoteSpillReader {
 class Fetcher {
   store;
   operation;
-  hasEnded = false;
+  isLeft = false;
   #keepAlive;
   constructor(store, signal) {
     this.store = store;
@@ -7429,8 +7429,11 @@ class Fetcher {
     response.catch(() => {});
     return response;
   }
+  leave() {
+    this.isLeft = true;
+    this.end();
+  }
   end() {
-    this.hasEnded = true;
     this.#keepAlive.stop();
     this.operation.abandon();
   }

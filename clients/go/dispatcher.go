@@ -204,6 +204,8 @@ func isStep(delivery *pb.Delivery) bool {
 
 func handlerName(delivery *pb.Delivery) string {
 	switch {
+	case isStream(delivery):
+		return streamHandlerNames[delivery.Kind]
 	case !isStep(delivery):
 		return handlerNames[delivery.Kind]
 	case delivery.Step.IsAlarm:
@@ -213,11 +215,14 @@ func handlerName(delivery *pb.Delivery) string {
 }
 
 var handlerNames = map[pb.DeliveryKind]string{
-	pb.DeliveryKind_DELIVERY_KIND_SEND:             "OnSend",
-	pb.DeliveryKind_DELIVERY_KIND_BROADCAST:        "OnBroadcast",
-	pb.DeliveryKind_DELIVERY_KIND_KEY:              "OnKey",
-	pb.DeliveryKind_DELIVERY_KIND_STREAM:           "OnStream",
-	pb.DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST: "OnStreamBroadcast",
+	pb.DeliveryKind_DELIVERY_KIND_SEND:      "OnSend",
+	pb.DeliveryKind_DELIVERY_KIND_BROADCAST: "OnBroadcast",
+	pb.DeliveryKind_DELIVERY_KIND_KEY:       "OnKey",
+}
+
+var streamHandlerNames = map[pb.DeliveryKind]string{
+	pb.DeliveryKind_DELIVERY_KIND_SEND:      "OnStream",
+	pb.DeliveryKind_DELIVERY_KIND_BROADCAST: "OnStreamBroadcast",
 }
 
 func (d *dispatcher) logFailure(delivery *pb.Delivery, err error) {
@@ -250,15 +255,16 @@ func (config *AttachConfig) handlingOf(delivery *pb.Delivery) (h handling, subje
 	h.delivery = delivery
 	switch delivery.Kind {
 	case pb.DeliveryKind_DELIVERY_KIND_SEND:
-		h.handler, subject = config.OnSend, theLeadership
+		h.handler, h.streamHandler, subject = config.OnSend, config.OnStream, theLeadership
 	case pb.DeliveryKind_DELIVERY_KIND_BROADCAST:
-		h.handler = config.OnBroadcast
+		h.handler, h.streamHandler = config.OnBroadcast, config.OnStreamBroadcast
 	case pb.DeliveryKind_DELIVERY_KIND_KEY:
 		h.handler, subject = config.OnKey, theShardOf(delivery.Key)
-	case pb.DeliveryKind_DELIVERY_KIND_STREAM:
-		h.streamHandler, subject = config.OnStream, theLeadership
-	case pb.DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST:
-		h.streamHandler = config.OnStreamBroadcast
+	}
+	if isStream(delivery) {
+		h.handler = nil
+	} else {
+		h.streamHandler = nil
 	}
 	return h, subject
 }

@@ -48,7 +48,7 @@ func (s *IncomingStream) Messages() iter.Seq2[[]byte, error] { return untilEOF(s
 func (s *IncomingStream) Send(reply []byte) error { return s.side.send(reply) }
 
 func isStream(delivery *pb.Delivery) bool {
-	return delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_STREAM || delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST
+	return delivery.Stream != nil
 }
 
 // handleStream calls the handler of a stream, and writes its remaining replies.

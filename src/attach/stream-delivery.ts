@@ -122,11 +122,11 @@ export class StreamDelivery {
   }
 
   get #call(): string {
-    return this.stream.kind === DeliveryKind.STREAM ? "streamToLeader" : "streamBroadcast";
+    return this.stream.kind === DeliveryKind.SEND ? "streamToLeader" : "streamBroadcast";
   }
 
   #failedError({ attachment: { process } }: ListedGrant, thrown: string): HedgerowError {
-    const kind = this.stream.kind === DeliveryKind.STREAM ? "stream" : "stream_broadcast";
+    const kind = this.stream.kind === DeliveryKind.SEND ? "stream" : "stream_broadcast";
     const error = failureText(thrown);
     this.parts.handlerFailures.add({ kind, process, error });
     return new HedgerowError("handler_failed", error);

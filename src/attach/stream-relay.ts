@@ -50,7 +50,7 @@ export class StreamRelay {
 
   /** The handler of streams to the leader. */
   onStream(messages: Replies, context: StreamContext): Replies {
-    const delivery = this.#newDelivery(DeliveryKind.STREAM, messages, context);
+    const delivery = this.#newDelivery(DeliveryKind.SEND, messages, context);
     const { deliveries } = this.parts.grants.leadership ?? {};
     if (deliveries !== undefined) untilAbort(context.signal, deliveries.enter());
     return this.#repliesOf(delivery, context, this.#deliverToLeader(delivery, context.signal));
@@ -115,7 +115,7 @@ export class StreamRelay {
 
   /** One delivery for each of `count` processes. The slowest one sets the pace. */
   #fanOut(messages: Replies, count: number, context: StreamContext): StreamDelivery[] {
-    const kind = DeliveryKind.STREAM_BROADCAST;
+    const kind = DeliveryKind.BROADCAST;
     if (count === 1) return [this.#newDelivery(kind, messages, context)];
     const { branches } = new FanOut({
       clock: this.parts.runtime.clock,

@@ -90,10 +90,6 @@ const (
 	DeliveryKind_DELIVERY_KIND_BROADCAST DeliveryKind = 2
 	// A message to the owner of a key.
 	DeliveryKind_DELIVERY_KIND_KEY DeliveryKind = 3
-	// A stream to the leader.
-	DeliveryKind_DELIVERY_KIND_STREAM DeliveryKind = 4
-	// A stream to all members.
-	DeliveryKind_DELIVERY_KIND_STREAM_BROADCAST DeliveryKind = 5
 )
 
 // Enum value maps for DeliveryKind.
@@ -103,16 +99,12 @@ var (
 		1: "DELIVERY_KIND_SEND",
 		2: "DELIVERY_KIND_BROADCAST",
 		3: "DELIVERY_KIND_KEY",
-		4: "DELIVERY_KIND_STREAM",
-		5: "DELIVERY_KIND_STREAM_BROADCAST",
 	}
 	DeliveryKind_value = map[string]int32{
-		"DELIVERY_KIND_UNSPECIFIED":      0,
-		"DELIVERY_KIND_SEND":             1,
-		"DELIVERY_KIND_BROADCAST":        2,
-		"DELIVERY_KIND_KEY":              3,
-		"DELIVERY_KIND_STREAM":           4,
-		"DELIVERY_KIND_STREAM_BROADCAST": 5,
+		"DELIVERY_KIND_UNSPECIFIED": 0,
+		"DELIVERY_KIND_SEND":        1,
+		"DELIVERY_KIND_BROADCAST":   2,
+		"DELIVERY_KIND_KEY":         3,
 	}
 )
 
@@ -11824,7 +11816,8 @@ type Delivery struct {
 	Tracestate  string `protobuf:"bytes,13,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
 	// Present for a key under a state prefix. The delivery is then for that prefix's StateHandler.
 	Step *StepInput `protobuf:"bytes,14,opt,name=step,proto3" json:"step,omitempty"`
-	// Present for the kinds of streams. Such a delivery has no `data` and no timeout.
+	// Present for a stream, whose `kind` says whether it goes to the leader or to all members. It has no `data` and no
+	// timeout.
 	Stream        *DeliveredStream `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -13789,14 +13782,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n" +
 	"\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n" +
-	"\x12ALARM_PHASE_FAILED\x10\x03*\xb7\x01\n" +
+	"\x12ALARM_PHASE_FAILED\x10\x03*y\n" +
 	"\fDeliveryKind\x12\x1d\n" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x03\x12\x18\n" +
-	"\x14DELIVERY_KIND_STREAM\x10\x04\x12\"\n" +
-	"\x1eDELIVERY_KIND_STREAM_BROADCAST\x10\x052\x86,\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\x86,\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +

@@ -7286,7 +7286,8 @@ type Delivery = Message<"hedgerow.v1.Delivery"> & {
      */
     step?: StepInput | undefined;
     /**
-     * Present for the kinds of streams. Such a delivery has no `data` and no timeout.
+     * Present for a stream, whose `kind` says whether it goes to the leader or to all members. It has no `data` and no
+     * timeout.
      *
      * @generated from field: hedgerow.v1.DeliveredStream stream = 15;
      */
@@ -7746,19 +7747,7 @@ declare enum DeliveryKind {
      *
      * @generated from enum value: DELIVERY_KIND_KEY = 3;
      */
-    KEY = 3,
-    /**
-     * A stream to the leader.
-     *
-     * @generated from enum value: DELIVERY_KIND_STREAM = 4;
-     */
-    STREAM = 4,
-    /**
-     * A stream to all members.
-     *
-     * @generated from enum value: DELIVERY_KIND_STREAM_BROADCAST = 5;
-     */
-    STREAM_BROADCAST = 5
+    KEY = 3
 }
 /**
  * Describes the enum hedgerow.v1.DeliveryKind.

@@ -64,8 +64,10 @@ const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
   [DeliveryKind.SEND]: "onSend",
   [DeliveryKind.BROADCAST]: "onBroadcast",
   [DeliveryKind.KEY]: "onKey",
-  [DeliveryKind.STREAM]: "onStream",
-  [DeliveryKind.STREAM_BROADCAST]: "onStreamBroadcast",
+};
+const STREAM_HANDLER_NAMES: typeof HANDLER_NAMES = {
+  [DeliveryKind.SEND]: "onStream",
+  [DeliveryKind.BROADCAST]: "onStreamBroadcast",
 };
 
 const REFUSED: HandlerResult = { result: { case: "refused", value: true } };
@@ -106,7 +108,7 @@ export class DeliveryRunner {
   /** Resolves when the delivery's handler has ended. Never rejects. */
   async run(open: OpenDelivery): Promise<HandlerResult> {
     const { delivery, grant, operation, maxReplyBytes } = open;
-    const { kind, key, callers, step } = delivery;
+    const { kind, key, callers, step, stream } = delivery;
     const run: HandlerRun = { callers, hasEnded: false };
     const handle = this.#handlerOf(open, run);
     if (handle === undefined) return REFUSED;
@@ -125,7 +127,7 @@ export class DeliveryRunner {
       if (step !== undefined) return stepResult(open, returned as StepOutcome);
       return replyResult(replyBytesOf(returned), maxReplyBytes);
     } catch (error) {
-      const mayReject = kind === DeliveryKind.SEND || kind === DeliveryKind.KEY;
+      const mayReject = kind !== DeliveryKind.BROADCAST && stream === undefined;
       if (mayReject && isRejected(error)) return rejectionResult(error);
       this.#logFailure(open, error);
       return failureResult(error);
@@ -139,7 +141,7 @@ export class DeliveryRunner {
   #handlerOf(open: OpenDelivery, run: HandlerRun): (() => unknown) | undefined {
     const { delivery, grant, operation } = open;
     const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, steps } = this.handlers;
-    const { kind, data, key, id, attempt, from, step } = delivery;
+    const { kind, data, key, id, attempt, from, step, stream } = delivery;
     // Created at first use, since most handlers never read it. A context that outlives its handler follows the grant,
     // unless its message was canceled.
     const signal = () =>
@@ -153,14 +155,16 @@ export class DeliveryRunner {
         return signal();
       },
     });
-    if (kind === DeliveryKind.BROADCAST) return onBroadcast && (() => onBroadcast(data, context()));
-    if (kind === DeliveryKind.STREAM_BROADCAST)
-      return onStreamBroadcast && (() => onStreamBroadcast(open));
+    if (kind === DeliveryKind.BROADCAST) {
+      if (stream !== undefined) return onStreamBroadcast && (() => onStreamBroadcast(open));
+      return onBroadcast && (() => onBroadcast(data, context()));
+    }
     if (grant === null) return undefined;
     const fence = () => ({ name: grant.name, token: grant.token });
-    if (kind === DeliveryKind.SEND)
+    if (kind === DeliveryKind.SEND) {
+      if (stream !== undefined) return onStream && (() => onStream(open, fence()));
       return onSend && (() => onSend(data, Object.assign(context(), fence())));
-    if (kind === DeliveryKind.STREAM) return onStream && (() => onStream(open, fence()));
+    }
     if (kind !== DeliveryKind.KEY) return undefined;
     const keyContext = () => Object.assign(grant.ownedKey(key, signal), facts());
     if (step === undefined) return onKey && (() => onKey(data, keyContext()));
@@ -172,9 +176,10 @@ export class DeliveryRunner {
   /** The sender gets no stack, and may have left. A handler that obeys its signal has not failed. */
   #logFailure({ delivery, operation }: OpenDelivery, thrown: unknown): void {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown)) return;
-    const { kind, key, id, step } = delivery;
+    const { kind, key, id, step, stream } = delivery;
+    const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
     const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
-    const fields = { handler: stepHandler ?? HANDLER_NAMES[kind], ...(key && { key }), id };
+    const fields = { handler: stepHandler ?? names[kind], ...(key && { key }), id };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
 
@@ -189,8 +194,8 @@ export class DeliveryRunner {
 }
 
 /** Whether the handler may still begin. A broadcast is handled even if its sender has left. */
-function isWanted({ delivery: { kind, step }, operation }: OpenDelivery): boolean {
-  if (kind === DeliveryKind.BROADCAST) return true;
+function isWanted({ delivery: { kind, step, stream }, operation }: OpenDelivery): boolean {
+  if (kind === DeliveryKind.BROADCAST && stream === undefined) return true;
   if (operation.ended !== null) return false;
   const { timeoutMs } = operation;
   return (

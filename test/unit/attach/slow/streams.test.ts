@@ -41,7 +41,7 @@ test("a stream to the leader waits for a process, and ends with its result after
   expect(process.terms.relaysStreams).toBe(true);
   const [handler, delivery] = await nextStream(process);
   expect(delivery).toMatchObject({
-    kind: DeliveryKind.STREAM,
+    kind: DeliveryKind.SEND,
     id: "s1",
     from: peer,
     timeoutMs: 0,
@@ -135,7 +135,7 @@ test("a stream to all goes to each process, has the oldest one's replies, and fa
   const withoutRole = await RawProcess.attach(url, { handlesBroadcast: true });
   const { sender, handler, delivery } = await runningStream(api, oldest, TO_ALL);
   const [second, secondDelivery] = await nextStream(younger);
-  expect(secondDelivery).toMatchObject({ kind: DeliveryKind.STREAM_BROADCAST, id: delivery.id });
+  expect(secondDelivery).toMatchObject({ kind: DeliveryKind.BROADCAST, id: delivery.id });
   for (const reply of ["dropped", "also dropped"]) await second.write([reply]);
   await handler.write(["kept"]);
   // A process that has returned does not hold back the other.

@@ -32,14 +32,6 @@ from .step_handlers import StepHandler, step_handlers_of
 from .task_runner import TaskRunner
 from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owned, OwnedChange, StreamContext, Term
 
-_KINDS = {
-    "on_send": pb.DeliveryKind.SEND,
-    "on_broadcast": pb.DeliveryKind.BROADCAST,
-    "on_key": pb.DeliveryKind.KEY,
-    "on_stream": pb.DeliveryKind.STREAM,
-    "on_stream_broadcast": pb.DeliveryKind.STREAM_BROADCAST,
-}
-
 
 def attach_async(
     address: str,
@@ -143,9 +135,9 @@ class AsyncAttachedCluster(AsyncCluster):
         super().__init__(Calls([connection], timeout), on_ephemeral_lost)
         self._attach_timeout = attach_timeout
         self._facade = facade or self
-        by_kind = {_KINDS[name]: Handler(name, function) for name, function in handlers.items()}
+        by_name = {name: Handler(name, function) for name, function in handlers.items()}
         self._process = AttachedProcess(
-            self._facade, self._calls, connection, by_kind, step_handlers, on_gap, runner, self._task_failures
+            self._facade, self._calls, connection, by_name, step_handlers, on_gap, runner, self._task_failures
         )
 
     put = refusing_none_fence(AsyncCluster.put)

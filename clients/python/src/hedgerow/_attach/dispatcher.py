@@ -15,6 +15,13 @@ from .step_handlers import MISSING_STEP_HANDLER
 _CANCEL_DELAY = WORK_STOP_TIMEOUT / 2
 """Seconds for which a handler may continue after the loss of its grant. A planned move then fails no quick message."""
 
+_MESSAGE_HANDLERS = {
+    pb.DeliveryKind.SEND: "on_send",
+    pb.DeliveryKind.BROADCAST: "on_broadcast",
+    pb.DeliveryKind.KEY: "on_key",
+}
+_STREAM_HANDLERS = {pb.DeliveryKind.SEND: "on_stream", pb.DeliveryKind.BROADCAST: "on_stream_broadcast"}
+
 
 class Dispatcher:
     """It outlasts attachments, since a key's handler may do so too."""
@@ -22,7 +29,7 @@ class Dispatcher:
     def __init__(
         self,
         node: object,
-        handlers: Mapping[pb.DeliveryKind, Handler],
+        handlers: Mapping[str, Handler],
         step_handlers: Mapping[str, Handler],
         runner: HandlerRunner,
     ) -> None:
@@ -42,7 +49,7 @@ class Dispatcher:
     def accept(self, attachment: Attachment, delivery: pb.Delivery) -> None:
         kind, grant = delivery.kind, None
         handler = None if self._is_closed else self._handler_of(delivery)
-        if kind not in (pb.DeliveryKind.BROADCAST, pb.DeliveryKind.STREAM_BROADCAST):
+        if kind != pb.DeliveryKind.BROADCAST:
             grant = attachment.grants.get(delivery.shard if kind == pb.DeliveryKind.KEY else LEADERSHIP)
             if grant is None or grant.token != delivery.token:
                 handler = None
@@ -85,7 +92,8 @@ class Dispatcher:
 
     def _handler_of(self, delivery: pb.Delivery) -> Handler | None:
         if delivery.step is None:
-            return self._handlers.get(delivery.kind)
+            names = _MESSAGE_HANDLERS if delivery.stream is None else _STREAM_HANDLERS
+            return self._handlers.get(names.get(delivery.kind, ""))
         return self._step_handlers.get(delivery.step.prefix, MISSING_STEP_HANDLER)
 
     def _start(self, call: HandlerCall) -> None:
@@ -96,7 +104,7 @@ class Dispatcher:
             call.cancel = self._runner.start(invoke, partial(self._finish, call), call.kind, call.max_wait)
 
     def _interrupt(self, call: HandlerCall) -> None:
-        if call.delivery.kind == pb.DeliveryKind.BROADCAST:
+        if call.delivery.kind == pb.DeliveryKind.BROADCAST and call.delivery.stream is None:
             return  # a broadcast is handled even if its sender has left
         if call.cancel is None:
             self._unannounced.discard(call)

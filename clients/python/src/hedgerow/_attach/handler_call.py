@@ -182,7 +182,8 @@ class HandlerCall:
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
         rejection = rejection_of(error)
-        if rejection and self.delivery.kind in (pb.DeliveryKind.SEND, pb.DeliveryKind.KEY) and not self._is_alarm:
+        is_plain = self.delivery.kind == pb.DeliveryKind.BROADCAST or self.delivery.stream is not None
+        if rejection and not is_plain and not self._is_alarm:
             return rejection
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):

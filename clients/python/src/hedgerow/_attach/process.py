@@ -57,7 +57,7 @@ class AttachedProcess:
         node: object,
         calls: Calls,
         connection: Connection,
-        handlers: Mapping[pb.DeliveryKind, Handler],
+        handlers: Mapping[str, Handler],
         step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
         runner: HandlerRunner,

@@ -12,11 +12,7 @@ from .handler_call import Handler
 
 Role = Literal["leads", "owns"]
 
-_HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {
-    pb.DeliveryKind.STREAM: "leads",
-    pb.DeliveryKind.SEND: "leads",
-    pb.DeliveryKind.KEY: "owns",
-}
+_HANDLER_ROLES: Mapping[str, Role] = {"on_stream": "leads", "on_send": "leads", "on_key": "owns"}
 _UNUSED_WARNINGS: Mapping[Role, str] = {
     "leads": "is_leader is false, since this process has no work for a leader: pass on_send, or call while_leader",
     "owns": "owned returns None, since this process has no work for keys: pass on_key, or call observe_owned",
@@ -29,7 +25,7 @@ class Roles:
     def __init__(
         self,
         address: str,
-        handlers: Mapping[pb.DeliveryKind, Handler],
+        handlers: Mapping[str, Handler],
         has_key_states: bool,
         on_change: Callable[[], None],
     ) -> None:
@@ -37,7 +33,7 @@ class Roles:
         self._handlers = handlers
         self._on_change = on_change
         self._handler_names: dict[Role, str] = {"owns": "key_states"} if has_key_states else {}
-        self._handler_names |= {role: handlers[kind].name for kind, role in _HANDLER_ROLES.items() if kind in handlers}
+        self._handler_names |= {role: name for name, role in _HANDLER_ROLES.items() if name in handlers}
         self._users = Counter(self._handler_names.keys())
         self._due_warnings = dict(_UNUSED_WARNINGS)
         self._logged_as_unsupported: set[Role] = set()
@@ -52,24 +48,24 @@ class Roles:
         """The roles for a renewal. It omits those that the node cannot give."""
         leads = bool(self._users["leads"] and node.leader_lock)
         owns = bool(self._users["owns"] and node.shards)
-        handles_send = leads and pb.DeliveryKind.SEND in self._handlers
+        handles_send = leads and "on_send" in self._handlers
         has_leader_task = leads and self._users["leads"] > (1 if "leads" in self._handler_names else 0)
         return pb.ProcessRoles(
             leads=leads,
             owns=owns,
             handles_send=handles_send,
-            handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
-            handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
+            handles_broadcast="on_broadcast" in self._handlers,
+            handles_key=owns and "on_key" in self._handlers,
             has_leader_task=has_leader_task or None,
-            handles_stream=(leads and pb.DeliveryKind.STREAM in self._handlers) or None,
-            handles_stream_broadcast=pb.DeliveryKind.STREAM_BROADCAST in self._handlers or None,
+            handles_stream=(leads and "on_stream" in self._handlers) or None,
+            handles_stream_broadcast="on_stream_broadcast" in self._handlers or None,
         )
 
     def ignored_role_of(self, node: pb.AttachResponse) -> str | None:
         """Continues a sentence about an older node that would ignore a handler of streams."""
-        for kind in pb.DeliveryKind.STREAM, pb.DeliveryKind.STREAM_BROADCAST:
-            if kind in self._handlers and not node.relays_streams:
-                return f"has a release before 0.7.0, which never calls {self._handlers[kind].name}"
+        for name in "on_stream", "on_stream_broadcast":
+            if name in self._handlers and not node.relays_streams:
+                return f"has a release before 0.7.0, which never calls {name}"
         return None
 
     def unsupported_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:

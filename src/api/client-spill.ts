@@ -47,7 +47,7 @@ export interface ClientSpillStore extends AsyncDisposable {
 }
 
 /**
- * A writer that sends its records in batches of up to 1 MiB. After a failed call it keeps them, and the next call sends them
+ * A writer that sends its records in batches of up to 1 MB. After a failed call it keeps them, and the next call sends them
  * again, so no record is lost or stored twice. Close it, or its last records may be missing.
  */
 export interface ClientSpillWriter extends SpillWriter {

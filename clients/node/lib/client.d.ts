@@ -1765,7 +1765,7 @@ interface ClientSpillStore extends AsyncDisposable {
     close(): Promise<void>;
 }
 /**
- * A writer that sends its records in batches of up to 1 MiB. After a failed call it keeps them, and the next call sends them
+ * A writer that sends its records in batches of up to 1 MB. After a failed call it keeps them, and the next call sends them
  * again, so no record is lost or stored twice. Close it, or its last records may be missing.
  */
 interface ClientSpillWriter extends SpillWriter {

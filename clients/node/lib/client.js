@@ -7856,23 +7856,35 @@ class OpenWriters {
   }
 }
 
-// src/client/streams/condition.ts
-class Condition {
-  #waiters = null;
-  wait() {
-    this.#waiters ??= promiseWithResolvers();
-    return this.#waiters.promise;
+// src/concurrency/condition-variable.ts
+class ConditionVariable {
+  clock;
+  #waiters = new Set;
+  constructor(clock) {
+    this.clock = clock;
   }
-  notify = () => {
-    this.#waiters?.resolve();
-    this.#waiters = null;
-  };
+  async wait(ms, signal) {
+    if (signal?.aborted)
+      return;
+    const { promise, resolve } = promiseWithResolvers();
+    const timer = ms === Infinity ? null : this.clock.schedule(ms, resolve);
+    const unfollow = signal && onAbort(signal, resolve);
+    this.#waiters.add(resolve);
+    await promise;
+    this.#waiters.delete(resolve);
+    unfollow?.();
+    timer?.cancel();
+  }
+  wakeAll() {
+    for (const wake of this.#waiters)
+      wake();
+  }
 }
 
 // src/client/streams/outgoing-messages.ts
 class OutgoingMessages {
   options;
-  #changed = new Condition;
+  #changed;
   #filling = new BatchBuilder;
   #sequence = 0n;
   #isWriting = false;
@@ -7881,6 +7893,7 @@ class OutgoingMessages {
   #leaveInput = null;
   constructor(options) {
     this.options = options;
+    this.#changed = new ConditionVariable(options.link.calls.clock);
   }
   async sendAll(input) {
     const pacer = new ItemPacer(this.options.link.calls.clock);
@@ -7914,13 +7927,13 @@ class OutgoingMessages {
   }
   async flush() {
     while (this.#isWriting && !this.#isStopped)
-      await this.#changed.wait();
+      await this.#changed.wait(Infinity);
     return !this.#isStopped;
   }
   stop() {
     this.#isStopped = true;
     this.#leaveInput?.();
-    this.#changed.notify();
+    this.#changed.wakeAll();
   }
   #tryAdd(message) {
     if (this.#isStopped)
@@ -7936,7 +7949,7 @@ class OutgoingMessages {
     this.options.onBlockedChange(true);
     try {
       do
-        await this.#changed.wait();
+        await this.#changed.wait(Infinity);
       while (!this.#tryAdd(message));
     } finally {
       this.options.onBlockedChange(false);
@@ -7951,12 +7964,12 @@ class OutgoingMessages {
     let batch = new BatchBuilder;
     while (!this.#isStopped && (this.#filling.length > 0 || this.#isEndDue)) {
       [batch, this.#filling] = [this.#filling, batch];
-      this.#changed.notify();
+      this.#changed.wakeAll();
       await this.#write(batch);
       batch.clear();
     }
     this.#isWriting = false;
-    this.#changed.notify();
+    this.#changed.wakeAll();
   }
   async #write(batch) {
     const { calls, id: stream, signal } = this.options.link;
@@ -8016,12 +8029,13 @@ var PART_BYTES = 64;
 
 class UnreadMessages {
   maxBytes;
-  changed = new Condition;
+  changed;
   #parts = new Set;
   #bytes = 0;
   #end = null;
-  constructor(maxBytes) {
+  constructor(clock, maxBytes) {
     this.maxBytes = maxBytes;
+    this.changed = new ConditionVariable(clock);
   }
   get isFull() {
     return this.#bytes >= this.maxBytes;
@@ -8032,24 +8046,24 @@ class UnreadMessages {
   add(part) {
     this.#parts.add(part);
     this.#bytes += bytesOf2(part);
-    this.changed.notify();
+    this.changed.wakeAll();
   }
   end(end) {
     this.#end ??= end;
-    this.changed.notify();
+    this.changed.wakeAll();
   }
   discard(end) {
     this.#parts.clear();
     this.#bytes = 0;
     this.#end = end;
-    this.changed.notify();
+    this.changed.wakeAll();
   }
   async take() {
-    for (;; await this.changed.wait()) {
+    for (;; await this.changed.wait(Infinity)) {
       for (const part of this.#parts) {
         this.#parts.delete(part);
         this.#bytes -= bytesOf2(part);
-        this.changed.notify();
+        this.changed.wakeAll();
         return part;
       }
       if (this.#end === "complete")
@@ -8089,7 +8103,7 @@ class StreamSide {
     this.calls = calls;
     this.role = role;
     this.what = what;
-    this.#unread = new UnreadMessages(MAX_UNREAD_BYTES[role]);
+    this.#unread = new UnreadMessages(calls.clock, MAX_UNREAD_BYTES[role]);
     this.#stall = new StallTimer(calls.clock, () => this.fail(unreadRepliesError(what)));
   }
   get signal() {
@@ -8172,17 +8186,15 @@ class StreamSide {
     }
   }
   async #waitForReader() {
-    const unread = this.#unread;
-    let isDue = false;
-    const onDue = () => {
-      isDue = true;
-      unread.changed.notify();
-    };
-    const timer = this.role === "sender" ? this.calls.clock.schedule(STREAM_WAIT_MS, onDue) : null;
-    while (unread.isFull && !unread.hasEnded && !isDue)
-      await unread.changed.wait();
-    timer?.cancel();
-    return unread.isFull && !unread.hasEnded;
+    const { clock } = this.calls;
+    const dueAt = this.role === "sender" ? clock.now() + STREAM_WAIT_MS : Infinity;
+    while (this.#unread.isFull && !this.#unread.hasEnded) {
+      const remainingMs = dueAt - clock.now();
+      if (remainingMs <= 0)
+        return true;
+      await this.#unread.changed.wait(remainingMs);
+    }
+    return false;
   }
   #onEnd(failure) {
     if (failure !== undefined) {

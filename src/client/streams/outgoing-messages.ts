@@ -1,8 +1,8 @@
 import type { StreamInput } from "../../api/messages.ts";
+import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { BatchBuilder } from "../../rpc/byte-batch.ts";
 import { itemBytesOf } from "../items/item-bytes.ts";
 import { ItemPacer } from "../items/item-pacer.ts";
-import { Condition } from "./condition.ts";
 import type { StreamLink } from "./stream-link.ts";
 
 export interface OutgoingMessagesOptions {
@@ -18,7 +18,7 @@ export interface OutgoingMessagesOptions {
 
 /** Sends one side's messages by `WriteStream`. A message leaves at once, or with all that gather during the call in flight. */
 export class OutgoingMessages {
-  readonly #changed = new Condition();
+  readonly #changed: ConditionVariable;
   #filling = new BatchBuilder();
   #sequence = 0n;
   #isWriting = false;
@@ -27,7 +27,9 @@ export class OutgoingMessages {
   /** Leaves the input that `sendAll` reads. */
   #leaveInput: (() => void) | null = null;
 
-  constructor(private readonly options: OutgoingMessagesOptions) {}
+  constructor(private readonly options: OutgoingMessagesOptions) {
+    this.#changed = new ConditionVariable(options.link.calls.clock);
+  }
 
   /**
    * Buffers the input's messages until it ends, or the other side takes no more. Resolves when the input has run its
@@ -70,7 +72,7 @@ export class OutgoingMessages {
 
   /** Resolves with whether the node has accepted all messages. */
   async flush(): Promise<boolean> {
-    while (this.#isWriting && !this.#isStopped) await this.#changed.wait();
+    while (this.#isWriting && !this.#isStopped) await this.#changed.wait(Infinity);
     return !this.#isStopped;
   }
 
@@ -78,7 +80,7 @@ export class OutgoingMessages {
   stop(): void {
     this.#isStopped = true;
     this.#leaveInput?.();
-    this.#changed.notify();
+    this.#changed.wakeAll();
   }
 
   /** Returns false if the buffer is full. */
@@ -94,7 +96,7 @@ export class OutgoingMessages {
   async #addLater(message: unknown): Promise<void> {
     this.options.onBlockedChange(true);
     try {
-      do await this.#changed.wait();
+      do await this.#changed.wait(Infinity);
       while (!this.#tryAdd(message));
     } finally {
       this.options.onBlockedChange(false);
@@ -110,12 +112,12 @@ export class OutgoingMessages {
     let batch = new BatchBuilder();
     while (!this.#isStopped && (this.#filling.length > 0 || this.#isEndDue)) {
       [batch, this.#filling] = [this.#filling, batch];
-      this.#changed.notify();
+      this.#changed.wakeAll();
       await this.#write(batch);
       batch.clear();
     }
     this.#isWriting = false;
-    this.#changed.notify();
+    this.#changed.wakeAll();
   }
 
   async #write(batch: BatchBuilder): Promise<void> {

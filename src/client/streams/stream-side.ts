@@ -40,7 +40,7 @@ export class StreamSide {
     private readonly role: "sender" | "handler",
     private readonly what: string,
   ) {
-    this.#unread = new UnreadMessages(MAX_UNREAD_BYTES[role]);
+    this.#unread = new UnreadMessages(calls.clock, MAX_UNREAD_BYTES[role]);
     this.#stall = new StallTimer(calls.clock, () => this.fail(unreadRepliesError(what)));
   }
 
@@ -131,16 +131,14 @@ export class StreamSide {
 
   /** Waits while the buffer is full. Resolves with true if a sender must first show that it is alive. */
   async #waitForReader(): Promise<boolean> {
-    const unread = this.#unread;
-    let isDue = false;
-    const onDue = () => {
-      isDue = true;
-      unread.changed.notify();
-    };
-    const timer = this.role === "sender" ? this.calls.clock.schedule(STREAM_WAIT_MS, onDue) : null;
-    while (unread.isFull && !unread.hasEnded && !isDue) await unread.changed.wait();
-    timer?.cancel();
-    return unread.isFull && !unread.hasEnded;
+    const { clock } = this.calls;
+    const dueAt = this.role === "sender" ? clock.now() + STREAM_WAIT_MS : Infinity;
+    while (this.#unread.isFull && !this.#unread.hasEnded) {
+      const remainingMs = dueAt - clock.now();
+      if (remainingMs <= 0) return true;
+      await this.#unread.changed.wait(remainingMs);
+    }
+    return false;
   }
 
   #onEnd(failure: StreamFailure | undefined): void {

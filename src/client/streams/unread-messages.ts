@@ -1,6 +1,7 @@
+import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import type { HedgerowError } from "../../errors.ts";
 import type { BatchItems } from "../../rpc/byte-batch.ts";
-import { Condition } from "./condition.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 
 /** Bytes that a part counts besides its batch. */
 const PART_BYTES = 64;
@@ -16,13 +17,18 @@ export interface ReceivedPart {
 
 /** The messages that one side has received and the program has not read, and the end that follows them. */
 export class UnreadMessages {
-  /** Notified when a part arrives or is taken, and at the end. */
-  readonly changed = new Condition();
+  /** Wakes when a part arrives or is taken, and at the end. */
+  readonly changed: ConditionVariable;
   readonly #parts = new Set<ReceivedPart>();
   #bytes = 0;
   #end: "complete" | { readonly error: unknown } | null = null;
 
-  constructor(private readonly maxBytes: number) {}
+  constructor(
+    clock: Clock,
+    private readonly maxBytes: number,
+  ) {
+    this.changed = new ConditionVariable(clock);
+  }
 
   get isFull(): boolean {
     return this.#bytes >= this.maxBytes;
@@ -35,13 +41,13 @@ export class UnreadMessages {
   add(part: ReceivedPart): void {
     this.#parts.add(part);
     this.#bytes += bytesOf(part);
-    this.changed.notify();
+    this.changed.wakeAll();
   }
 
   /** Sets what follows the parts. The first end counts. */
   end(end: "complete" | { readonly error: unknown }): void {
     this.#end ??= end;
-    this.changed.notify();
+    this.changed.wakeAll();
   }
 
   /** Drops the parts, and replaces any end. */
@@ -49,16 +55,16 @@ export class UnreadMessages {
     this.#parts.clear();
     this.#bytes = 0;
     this.#end = end;
-    this.changed.notify();
+    this.changed.wakeAll();
   }
 
   /** Resolves with the next part, or with null at a complete end. Throws the error of another end. */
   async take(): Promise<ReceivedPart | null> {
-    for (; ; await this.changed.wait()) {
+    for (; ; await this.changed.wait(Infinity)) {
       for (const part of this.#parts) {
         this.#parts.delete(part);
         this.#bytes -= bytesOf(part);
-        this.changed.notify();
+        this.changed.wakeAll();
         return part;
       }
       if (this.#end === "complete") return null;

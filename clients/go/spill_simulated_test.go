@@ -23,7 +23,7 @@ import (
 )
 
 // halfBatch is a record of which a batch holds two.
-var halfBatch = make([]byte, 500_000)
+var halfBatch = make([]byte, 400_000)
 
 // simulateSpill plays a node with a store that expires after 15 seconds, and accepts each record.
 func simulateSpill(t *testing.T, test func(*testing.T, *scriptedNode, *hedgerow.Client, *hedgerow.SpillStore)) {

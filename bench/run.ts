@@ -38,6 +38,8 @@ const BENCHMARKS: Benchmarks = {
   route: () => import("./cases/route.ts"),
   attach: () => import("./cases/attach/attach.ts"),
   spill: () => import("./cases/spill.ts"),
+  "client-spill": () => import("./cases/bulk/client-spill.ts"),
+  "client-stream": () => import("./cases/bulk/client-stream.ts"),
   start: () => import("./cases/start.ts"),
 };
 
@@ -81,7 +83,7 @@ async function list(): Promise<void> {
       Object.hasOwn(STORES[store] ?? {}, name),
     );
     const also = others.length === 0 ? "" : ` (also --store ${others.join(", ")})`;
-    console.log(`${name.padEnd(10)} ${(await load()).benchmark.summary}${also}`);
+    console.log(`${name.padEnd(13)} ${(await load()).benchmark.summary}${also}`);
   }
 }
 

@@ -7,6 +7,7 @@ import { $, type Subprocess } from "bun";
 import { installPythonClient } from "../../../test/kit/python.ts";
 import type { Release } from "../../../test/kit/released.ts";
 import { hedgerowBinary } from "../../harness/binary.ts";
+import type { BulkJob } from "../../contenders/bulk-work.ts";
 import type { Job, WorkName } from "../../contenders/client-work.ts";
 import type { TopicJob } from "../../contenders/topic-work.ts";
 import { NotHere, type Running, type Sample } from "../../harness/harness.ts";
@@ -107,11 +108,11 @@ export function goProgram(subfolder: string, moduleFolder = "on-go"): BuildDrive
 /** Contenders start together, and two installations would disturb each other. */
 const installPython = cached(() => installPythonClient());
 
-export function pythonProgram(file: string, style: PythonStyle): BuildDriver {
+export function pythonProgram(file: string, ...words: PythonStyle[]): BuildDriver {
   return cached(async (root) => {
     requireProgram("python3", "python3-venv");
     const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
-    return ["env", sources, await installPython(repository), join(CONTENDERS, file), style];
+    return ["env", sources, await installPython(repository), join(CONTENDERS, file), ...words];
   });
 }
 
@@ -125,7 +126,7 @@ export function pythonDriver(style: PythonStyle): BuildDriver {
 /** Starts a driver, and waits until it has prepared its work. */
 export async function startDriver(
   command: readonly string[],
-  job: DriverJob | TopicJob,
+  job: DriverJob | TopicJob | BulkJob,
 ): Promise<Driver> {
   const child = Bun.spawn([...command, JSON.stringify(job)], { stdin: "pipe", stderr: "inherit" });
   track(child);

@@ -8,6 +8,7 @@ import {
   type SpillFetchRequest,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { BatchItems, MAX_BATCH_BYTES, type WireBatch } from "../rpc/byte-batch.ts";
+import { freeKept } from "../rpc/kept-encoding.ts";
 import { type PeerHandler, type PeerRoute, serve, type ServedCall } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -74,7 +75,8 @@ export class SpillCalls {
     return this.options.forwarder.route({ method, noun: "spill store", idOf, handle });
   }
 
-  async #append({ handle, writer, first, records }: SpillAppendRequest, call: ServedCall) {
+  async #append(request: SpillAppendRequest, call: ServedCall) {
+    const { handle, writer, first, records } = request;
     const bytes = (records?.values.length ?? 0) + (records?.offsets.length ?? 0);
     const items = new BatchItems(records);
     if (bytes > MAX_BATCH_BYTES && items.length > 1) {
@@ -86,6 +88,7 @@ export class SpillCalls {
     return this.#run("SpillAppend", handle, bytes, call, async ({ writers }, operation) => {
       if (writer === 0n) return { writer: BigInt(writers.add()) };
       await writers.append(Number(writer), Number(first), items, operation);
+      freeKept(request);
       return { writer };
     });
   }

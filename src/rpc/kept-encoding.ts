@@ -1,4 +1,5 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { freeBufferPart } from "../runtime/free-buffer.ts";
 import { decodeFast, encodeFast } from "./plain-codec.ts";
 import { MAX_PLAIN_BYTES } from "./plain-writer.ts";
 
@@ -22,4 +23,13 @@ export function encodeKept<T extends DescMessage>(
   given: MessageInitShape<T>,
 ): Uint8Array<ArrayBuffer> {
   return encodings.get(given) ?? encodeFast(schema, given);
+}
+
+/**
+ * Frees the bytes that `decodeAndKeep` has kept, unless they share their memory. The message must not be used again. The next
+ * request then gets that memory, while new memory would cost a page fault for each 4 KiB.
+ */
+export function freeKept(message: object): void {
+  const bytes = encodings.get(message);
+  if (bytes !== undefined) freeBufferPart(bytes);
 }

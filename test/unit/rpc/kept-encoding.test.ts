@@ -1,0 +1,21 @@
+import { expect, test } from "bun:test";
+import { SpillAppendRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { encode } from "../../../src/rpc/codec.ts";
+import { decodeAndKeep, freeKept } from "../../../src/rpc/kept-encoding.ts";
+
+const values = new Uint8Array(100_000).fill(7);
+const encoded = encode(SpillAppendRequestSchema, { records: { values } });
+
+test("a large message that has its buffer to itself is freed", () => {
+  const body = new Uint8Array(encoded);
+  freeKept(decodeAndKeep(SpillAppendRequestSchema, body));
+  expect(body.buffer.detached).toBe(true);
+});
+
+test("a message that shares its buffer is not freed", () => {
+  const received = new Uint8Array(encoded.length + 1);
+  received.set(encoded);
+  const message = decodeAndKeep(SpillAppendRequestSchema, received.subarray(0, -1));
+  freeKept(message);
+  expect(message.records?.values).toEqual(values);
+});

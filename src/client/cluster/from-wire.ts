@@ -42,10 +42,9 @@ export function batchFromWire(response: wire.WatchPrefixResponse): WatchBatch {
 export function replyFromWire({
   node,
   outcome,
-  errorCode,
+  errorCode = "", // an older release omits it
 }: wire.BroadcastResponse): BroadcastReply {
   if (outcome.case !== "error") return { node, data: outcome.value ?? new Uint8Array() };
-  if (errorCode === undefined) return { node, error: new Error(outcome.value) }; // from an older release
   return { node, error: failureFromWire({ code: errorCode, message: outcome.value }) };
 }
 

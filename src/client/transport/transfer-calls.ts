@@ -58,11 +58,17 @@ export function transferCallsOf(
       try {
         return await calls.unary(method as never, request as never, { timeoutMs, ...options });
       } catch (error) {
-        const isUnknown = HedgerowError.is(error) && error.cause instanceof UnknownMethod;
+        const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
         throw isUnknown ? olderNodeError(name, error) : withFix(error);
       }
     },
   };
+}
+
+/** An older release takes an unknown method for a write, and refuses these two reads to a read-only token. */
+function isUnknownMethod({ code, message, cause }: HedgerowError): boolean {
+  if (code === "forbidden") return /HedgerowService\/Spill(Find|Fetch) /.test(message);
+  return cause instanceof UnknownMethod;
 }
 
 function olderNodeError(name: Name, cause: HedgerowError): HedgerowError {

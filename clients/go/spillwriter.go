@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -109,6 +110,9 @@ func (w *SpillWriter) Close() error { return w.closeOnce() }
 
 func (w *SpillWriter) close() error {
 	w.refuse(newError(ErrNotFound, nil, "the writer of spill store %q is closed: create another", w.store.name))
+	w.mu.Lock()
+	w.unreported = nil // a failed batch gets a last attempt
+	w.mu.Unlock()
 	err := w.flush(w.ctx)
 	w.cancel()
 	w.unregister()
@@ -246,7 +250,9 @@ func (w *SpillWriter) finishRequest(wire *pb.SpillAppendRequest, response *pb.Sp
 	if w.ctx.Err() != nil {
 		return
 	}
-	w.keepAlive.Reset(w.store.keepAlive)
+	if !errors.Is(err, ErrNotFound) {
+		w.keepAlive.Reset(w.store.keepAlive)
+	}
 	switch {
 	case err != nil:
 		if !request.isKeepAlive {

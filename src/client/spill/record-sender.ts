@@ -18,6 +18,8 @@ export class RecordSender {
   #stored = 0;
   /** The calls in flight, or their failure until a caller has got it. */
   #sending: Promise<void> | null = null;
+  /** Whether `#sending` is a failure. */
+  #hasFailed = false;
   #refusal: HedgerowError | null = null;
   #closing: Promise<void> | null = null;
   #isOver = false;
@@ -87,6 +89,7 @@ export class RecordSender {
   }
 
   async #close(): Promise<void> {
+    if (this.#hasFailed) this.#sending = null; // the batch gets a last attempt
     try {
       // An append that waits for a buffer adds its record during the first flush.
       while (this.unsent > 0 && !this.#isOver) await this.flush();
@@ -117,8 +120,9 @@ export class RecordSender {
 
   #startSending(): Promise<void> {
     if (this.#sending === null) {
+      this.#hasFailed = false;
       this.#sending = this.#keepAlive.track(this.#send());
-      this.#sending.catch(() => {}); // `sendOldest` reports it
+      this.#sending.catch(() => (this.#hasFailed = true)); // `sendOldest` reports it
     }
     return this.#sending;
   }

@@ -58,7 +58,8 @@ type SpillStore struct {
 	// Time without a call after which a writer or an iteration makes one.
 	keepAlive time.Duration
 	writers   sync.Map // the set of each open *SpillWriter
-	isClosed  atomic.Bool
+	// Whether Close was called, and whether a node has confirmed it.
+	isClosed, isFreed atomic.Bool
 }
 
 // Spill opens the spill store of this name at the node that the client calls, and creates it if it does not exist. Behind a
@@ -79,7 +80,7 @@ func (c *Client) Spill(ctx context.Context, name string, options ...SpillOption)
 	if err != nil {
 		return nil, err
 	}
-	return newSpillStore(c, response.Store), nil
+	return newSpillStore(c, response.Store)
 }
 
 // FindSpill returns an existing spill store, or fails with [ErrNotFound]. A [SpillStore.Handle] works at any node, and a
@@ -89,10 +90,13 @@ func (c *Client) FindSpill(ctx context.Context, nameOrHandle string) (*SpillStor
 	if err != nil {
 		return nil, err
 	}
-	return newSpillStore(c, response.Store), nil
+	return newSpillStore(c, response.Store)
 }
 
-func newSpillStore(c *Client, status *pb.SpillStatus) *SpillStore {
+func newSpillStore(c *Client, status *pb.SpillStatus) (*SpillStore, error) {
+	if status.GetHandle() == "" {
+		return nil, invalidResponseError("no spill store")
+	}
 	s := &SpillStore{
 		client: c, name: status.GetName(), handle: status.GetHandle(),
 		maxRecordBytes: int(status.GetMaxRecordBytes()), keepAlive: maxSpillKeepAlive,
@@ -100,7 +104,7 @@ func newSpillStore(c *Client, status *pb.SpillStatus) *SpillStore {
 	if expiry := status.GetLimits().GetExpiry().AsDuration(); expiry > 0 {
 		s.keepAlive = min(expiry/3, maxSpillKeepAlive)
 	}
-	return s
+	return s, nil
 }
 
 // Name returns the name that [Client.Spill] was given.
@@ -128,7 +132,13 @@ func (s *SpillStore) Close() error {
 	for writer := range s.writers.Range {
 		writer.(*SpillWriter).discard()
 	}
+	if s.isFreed.Load() {
+		return nil
+	}
 	_, err := callSince070(context.Background(), s.client, policy{what: "Close"}, api.SpillFree, &pb.SpillFreeRequest{Handle: s.handle})
+	if err == nil {
+		s.isFreed.Store(true)
+	}
 	return err
 }
 

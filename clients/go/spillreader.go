@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -150,7 +151,10 @@ func (r *spillReader) keepStoreAlive(ctx context.Context) {
 	for {
 		select {
 		case <-r.keepAlive.C:
-			_, _ = r.store.find(ctx) // the next fetch meets the same error
+			// A failure is silent, since the next fetch meets the same error.
+			if _, err := r.store.find(ctx); errors.Is(err, ErrNotFound) {
+				return
+			}
 			r.keepAlive.Reset(r.store.keepAlive)
 		case <-ctx.Done():
 			return

@@ -149,7 +149,8 @@ class HandlerCall:
             else LeaderStreamContext(grant.name, grant.token, lost, *fields)
         )
         self.has_started = True
-        delivered = DeliveredStream(attachment.calls, stream.id, attachment.node.max_message_bytes, self.lost)
+        max_bytes = attachment.node.max_message_bytes
+        delivered = DeliveredStream(attachment.calls, stream.id, max_bytes, self.lost, self.abort)
         return self._handler.function(delivered, stream_context)
 
     def _cancel_timer(self) -> None:

@@ -37,7 +37,7 @@ def start_broadcast(calls: Calls, request: pb.BroadcastRequest | None, timeout: 
                 if request is not None:
                     await calls.call(reply_reader(on_reply), request, "at_most_once", seconds)
             except HedgerowError as error:
-                if not has_replies or error.code == "outcome_unknown":
+                if not has_replies or error.code in ("outcome_unknown", "timeout"):
                     raise
                 raise HedgerowError("outcome_unknown", f"only some members have replied; {error.message}") from None
 

@@ -147,7 +147,10 @@ class Channel(Generic[Item]):
             response = await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id, sequence=sequence))
             for part in response.parts:
                 batch = part.messages or pb.ByteBatch()
-                inbox.add(self._convert(part), len(batch.values) + len(batch.offsets) + _PART_BYTES)
+                try:
+                    inbox.add(self._convert(part), len(batch.values) + len(batch.offsets) + _PART_BYTES)
+                except HedgerowError as error:
+                    raise _stream_error(error) from None
             if response.failure is not None:
                 raise HedgerowError(response.failure.code, response.failure.message)
             if response.end:
@@ -182,10 +185,15 @@ class Channel(Generic[Item]):
         try:
             return await batch_call(self._calls, method, request, timeout, _NODE_WAIT)
         except HedgerowError as error:
-            if error.code in _KEPT_CODES:
-                raise
-            problem = "the stream has broken, and the other side may have received its messages"
-            raise HedgerowError("outcome_unknown", f"{problem}: {error.message}") from None
+            raise _stream_error(error) from None
+
+
+def _stream_error(error: HedgerowError) -> HedgerowError:
+    """The error of a stream whose call has failed for good, or has an invalid response."""
+    if error.code in _KEPT_CODES:
+        return error
+    problem = "the stream has broken, and the other side may have received its messages"
+    return HedgerowError("outcome_unknown", f"{problem}: {error.message}")
 
 
 async def _async_generator_of(messages: Messages) -> AsyncGenerator[bytes | str, None]:

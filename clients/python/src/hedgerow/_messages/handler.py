@@ -25,6 +25,8 @@ class DeliveredStream:
     id: str
     max_message_bytes: int
     lost: Signal
+    abort: Callable[[HedgerowError], None]
+    """Sets `lost`, and interrupts the handler."""
 
 
 def check_stream_handlers(*, is_async: bool, **handlers: object) -> None:
@@ -72,7 +74,7 @@ class _ServedStream:
     def __init__(self, stream: DeliveredStream) -> None:
         inbox = Inbox[bytes]()
         self.channel = Channel(stream.calls, stream.id, stream.max_message_bytes, inbox, messages_of, is_sender=False)
-        self._lost = stream.lost
+        self._lost, self._abort = stream.lost, stream.abort
         self._failure: HedgerowError | None = None
         self._reading = stream.calls.start_task(self._read())
         self._writing = stream.calls.start_task(self._write())
@@ -114,7 +116,7 @@ class _ServedStream:
             self._fail(error)
 
     def _on_lost(self) -> None:
-        if reason := self._lost.reason:
+        if (reason := self._lost.reason) and reason is not self._failure:  # that one follows the unread messages
             self.channel.inbox.abort(reason)
             self._fail(reason)
 
@@ -123,3 +125,4 @@ class _ServedStream:
         self.channel.inbox.fail(error)
         self.channel.drop_input()
         self._writing.cancel()
+        self._abort(self._failure)

@@ -11,6 +11,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"log"
@@ -53,7 +54,9 @@ type ruleCall struct {
 	Callbacks, Sleeps, FromNow, Initial bool
 	Failures, Bytes                     int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
+	StreamHandlers                      bool
 	scriptOptions
+	transferOptions
 }
 
 type ruleFence struct{ Name, Token string }
@@ -110,6 +113,7 @@ type ruleSession struct {
 	hasEvents chan struct{}
 	mirror    atomic.Pointer[hedgerow.Mirror]
 	logLines  lineCounter
+	transfers transfers
 
 	mu        sync.Mutex
 	client    *hedgerow.Client
@@ -133,6 +137,7 @@ func beginRuleSession(ctx context.Context, begin ruleCommand) *ruleSession {
 		began: time.Now(), cancels: map[int]context.CancelFunc{}, releases: map[string]func(){}, hasEvents: make(chan struct{}, 1),
 		wakings: map[string]chan struct{}{},
 	}
+	s.transfers.session = s
 	s.ctx, s.end = context.WithCancel(ctx)
 	s.config = hedgerow.Config{
 		Addresses: begin.Addresses, Timeout: begin.TimeoutMs.duration(), DisableSharedRequests: !begin.ShareRequests,
@@ -153,6 +158,9 @@ func (s *ruleSession) run(command ruleCommand) {
 			if value, err := s.call(ctx, command.Number, command.Call); err == nil {
 				s.emit(ruleEvent{"event": "return", "number": command.Number, "value": value})
 			} else if errors.As(err, &failure) {
+				if lost := failure.Lost; lost.To > 0 {
+					s.notice(fmt.Sprintf("lost %d to %d", lost.From, lost.To))
+				}
 				if rejection := failure.Rejection; errors.Is(err, hedgerow.ErrRejected) {
 					s.notice("rejected with " + rejection.Code + " and " + rejection.Text)
 				}
@@ -342,7 +350,7 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 	case "close":
 		return nil, client.Close()
 	default:
-		log.Fatalf("there is no call %s", c.Call)
+		return s.transfers.call(ctx, c, take)
 	}
 	return nil, nil
 }
@@ -473,6 +481,9 @@ func (s *ruleSession) attach(ctx context.Context, c ruleCall) error {
 			}
 			return nil, errOf(message.Node.Put(ctx, c.HandlerPuts, "v", hedgerow.Fence(message.Held)))
 		}
+	}
+	if c.StreamHandlers {
+		config.OnStream, config.OnStreamBroadcast = s.transfers.handle, s.transfers.handle
 	}
 	c.addHandlersTo(&config)
 	config.Addresses, config.Transport = nil, s

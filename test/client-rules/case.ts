@@ -1,6 +1,7 @@
 // The form of a case. README.md explains the steps with an example.
-import type { ErrorCode, Rejection } from "../../src/errors.ts";
+import type { ErrorCode, LostRecords, Rejection } from "../../src/errors.ts";
 import type { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import type { TransferCall } from "./transfer-call.ts";
 
 export interface Case {
   /** The rule: its condition, then its result. */
@@ -49,7 +50,7 @@ export type Expectation = Timing &
         readonly of?: string;
         readonly saying?: string;
       }
-    /** The next element of a watch or subscription. */
+    /** The next element of a watch, subscription, reader or stream. */
     | { readonly yields: string; readonly of?: string }
     | { readonly notices: string }
     /** An item of a feed counts as aborted once it has ended, or the client has closed the feed. */
@@ -103,6 +104,7 @@ export interface NodeError {
   readonly current?: string;
   readonly retryDelayMs?: number;
   readonly rejection?: Rejection;
+  readonly lost?: LostRecords;
 }
 
 /** A response, as in protobuf's JSON. It may contain variables. */
@@ -253,6 +255,8 @@ export type Call = { readonly timeoutMs?: number } &
         readonly background?: true;
         readonly onSend?: true;
         readonly handlerPuts?: string;
+        /** Adds both handlers of streams. They follow the `script` of the metadata. */
+        readonly streamHandlers?: true;
       })
     /** Adds an observer that begins with the present state. It notices "members: ADDRESSES". */
     | { readonly call: "observe" }
@@ -264,4 +268,5 @@ export type Call = { readonly timeoutMs?: number } &
     | (TaskOptions & { readonly call: "whileLeader" })
     | (TaskOptions & { readonly call: "whileOwner"; readonly key: string })
     | (TaskOptions & { readonly call: "whileLocked"; readonly name: string })
+    | TransferCall
   );

@@ -9,7 +9,11 @@ export type ClientSources = ReadonlyMap<string, string>;
 const ROOT = join(import.meta.dir, "../..");
 
 const FILES: Readonly<Record<Language, readonly string[]>> = {
-  typescript: ["src/{api,client,portable}/**/*.ts", "src/{errors,limits}.ts"],
+  typescript: [
+    "src/{api,client,portable}/**/*.ts",
+    "src/{errors,limits}.ts",
+    "src/rpc/byte-batch.ts",
+  ],
   python: ["clients/python/src/hedgerow/**/*.py"],
   go: ["clients/go/*.go"],
 };

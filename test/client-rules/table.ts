@@ -19,10 +19,16 @@ import { REJECTIONS } from "./cases/rejections.ts";
 import { RETRIES } from "./cases/retries.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { SLOW_CONSUMERS } from "./cases/slow-consumers.ts";
+import { SPILL_READERS } from "./cases/spill-readers.ts";
+import { SPILL_STORES } from "./cases/spill-stores.ts";
+import { SPILL_WRITERS } from "./cases/spill-writers.ts";
 import { STEPS } from "./cases/steps.ts";
+import { STREAM_HANDLERS } from "./cases/stream-handlers.ts";
+import { STREAM_SENDERS } from "./cases/stream-senders.ts";
 import { SUBSCRIPTIONS } from "./cases/subscriptions.ts";
 import { TASKS } from "./cases/tasks.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
+import { UNREAD_REPLIES } from "./cases/unread-replies.ts";
 import { UPDATES } from "./cases/updates.ts";
 import { WATCH_STARTS } from "./cases/watch-starts.ts";
 import { WATCHES } from "./cases/watches.ts";
@@ -57,6 +63,12 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   rejections: REJECTIONS,
   "observers of an attached process": OBSERVERS,
   tasks: TASKS,
+  "spill stores": SPILL_STORES,
+  "spill writers": SPILL_WRITERS,
+  "spill readers": SPILL_READERS,
+  "senders of streams": STREAM_SENDERS,
+  "unread replies of streams": UNREAD_REPLIES,
+  "handlers of streams": STREAM_HANDLERS,
 };
 
 const CONTROLS: readonly (Case & { readonly problem: string })[] = [

@@ -19,6 +19,7 @@ import {
 import { refuse } from "../../src/http/error-responses.ts";
 import { END_OF_STREAM_FLAG, envelope, HEADER_BYTES } from "../../src/rpc/envelopes.ts";
 import { errorDetailOf } from "../../src/rpc/errors.ts";
+import { withBatches, withWords } from "./batches.ts";
 import type { BatchResult, Ending, NodeError, Response, Success } from "./case.ts";
 import type { ResponsePart } from "./runner-process.ts";
 
@@ -146,11 +147,11 @@ function bytesOf(method: DescMethod, response: Success): Uint8Array {
 }
 
 export function messageOf({ output }: DescMethod, { message }: Success): Message {
-  return fromJson(output, message as JsonObject);
+  return fromJson(output, withBatches(output, message as JsonObject));
 }
 
 function jsonOf(schema: DescMessage, bytes: Uint8Array): JsonObject {
-  return toJson(schema, fromBinary(schema, bytes)) as JsonObject;
+  return withWords(schema, toJson(schema, fromBinary(schema, bytes)) as JsonObject);
 }
 
 export function methodNamed(name: string): DescMethod {

@@ -1,9 +1,12 @@
 // "What is repeated" of src/client/DESIGN.md, for the one call whose response is a stream.
-import type { Case, Success } from "../case.ts";
+import type { Case, Step, Success } from "../case.ts";
 
-const REPLY: Success = { message: { node: "10.0.0.1:8080", data: btoa("hi") } };
+const REPLY: Success = { message: { node: "m1", data: btoa("hi") } };
 const BROADCAST = { call: "broadcast" } as const;
 const REQUEST = { request: "Broadcast" } as const;
+const STREAM = { call: "broadcastStream" } as const;
+const FIRST_REPLY: Step = { ...REQUEST, as: "call", respond: { ...REPLY, next: "nothing" } };
+const TIMES_OUT: Step = { fails: "timeout", afterMs: { min: 10_000, max: 10_250 } };
 const RESET = "upstream connect error or disconnect/reset before headers. reset reason: reset";
 
 export const BROADCASTS: readonly Case[] = [
@@ -39,5 +42,57 @@ export const BROADCASTS: readonly Case[] = [
       { ...REQUEST, respond: { ...REPLY, next } },
       { fails: "outcome_unknown", afterMs: 0 },
     ]),
+  },
+  {
+    name: "a member's error has its own code, and outcome_unknown from an older node",
+    steps: (["broadcastReplies", "broadcastStream"] as const).flatMap((call) =>
+      ["handler_failed", "no_handler", null].map((errorCode): Step[] => [
+        { call },
+        { ...REQUEST, respond: { message: { node: "m1", error: "it has failed", errorCode } } },
+        { yields: `m1 fails: ${errorCode ?? "outcome_unknown"}` },
+        { returns: null },
+      ]),
+    ),
+  },
+  {
+    name: "broadcastStream yields each reply before the broadcast ends",
+    steps: [
+      [STREAM, FIRST_REPLY, { yields: "m1: hi", afterMs: 0 }, { passMs: 1_000 }],
+      { respondTo: "call", respond: { message: { node: "m2", data: btoa("ho") } } },
+      [{ yields: "m2: ho", afterMs: 0 }, { returns: null }],
+    ],
+  },
+  {
+    name: "broadcastStream is repeated only if nothing was done",
+    steps: [
+      STREAM,
+      { ...REQUEST, respond: "connection refused" },
+      { ...REQUEST, respond: { error: "overloaded" } },
+      { ...REQUEST, respond: "connection breaks" },
+      { fails: "outcome_unknown", afterMs: 0 },
+    ],
+  },
+  {
+    name: "a broadcastStream that is cut yields its replies, and then fails with outcome_unknown",
+    steps: (["connection breaks", { error: "unavailable" }] as const).map((next) => [
+      STREAM,
+      { ...REQUEST, respond: { ...REPLY, next } },
+      { yields: "m1: hi" },
+      { fails: "outcome_unknown", afterMs: 0 },
+    ]),
+  },
+  {
+    name: "after a first reply, the default timeout ends a broadcast with timeout",
+    steps: [
+      [BROADCAST, FIRST_REPLY, TIMES_OUT],
+      [STREAM, FIRST_REPLY, { yields: "m1: hi" }, TIMES_OUT],
+    ],
+  },
+  {
+    name: "leaving the loop of broadcastStream ends the call",
+    steps: [
+      [{ ...STREAM, takes: 1 }, FIRST_REPLY, { yields: "m1: hi" }],
+      [{ returns: null }, { aborts: "call", afterMs: 0 }],
+    ],
   },
 ];

@@ -55,6 +55,22 @@ export function unknownMethodErrors(method: Method): Readonly<Record<string, Nod
   };
 }
 
+/** The same, and for a call that only reads: an older release takes an unknown method for a write. */
+export function unknownReadErrors(method: Method): Readonly<Record<string, NodeError>> {
+  const path = `/hedgerow.v1.HedgerowService/${method}`;
+  return {
+    ...unknownMethodErrors(method),
+    "an older release with a read-only token": {
+      error: "forbidden",
+      saying: `${path} needs a token with write access: use one that the node lists as rw`,
+    },
+    "the oldest release with a read-only token": {
+      error: "forbidden",
+      saying: `${path} is not for read-only tokens: use one that its node lists as rw`,
+    },
+  };
+}
+
 export interface CallKind {
   readonly what: string;
   readonly call: Call;

@@ -1,21 +1,9 @@
 // The subscriptions of topics in src/client/DESIGN.md.
-import type { Case, NodeError, Step } from "../case.ts";
+import type { Case, Step } from "../case.ts";
 import { messages, subscribed, wake, yields } from "./items.ts";
-import { unknownMethodErrors } from "./responses.ts";
+import { unknownReadErrors } from "./responses.ts";
 
-const PATH = "/hedgerow.v1.HedgerowService/Subscribe";
-/** An older release takes each unknown method for a write. */
-const OLDER_NODES = Object.entries<NodeError>({
-  ...unknownMethodErrors("Subscribe"),
-  "an older release with a read-only token": {
-    error: "forbidden",
-    saying: `${PATH} needs a token with write access: use one that the node lists as rw`,
-  },
-  "the oldest release with a read-only token": {
-    error: "forbidden",
-    saying: `${PATH} is not for read-only tokens: use one that its node lists as rw`,
-  },
-});
+const OLDER_NODES = Object.entries(unknownReadErrors("Subscribe"));
 
 const CONFIRMATIONS: readonly Case[] = [
   {

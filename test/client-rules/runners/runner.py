@@ -2,7 +2,6 @@
 
 import asyncio
 import ctypes
-import inspect
 import itertools
 import json
 import logging
@@ -12,29 +11,29 @@ import sys
 import threading
 import traceback
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
 import scripts
 import simulation
+import transfers
+from modes import USES_THREADS, each_of, enter, notice, result_of, run_blocking, sleep
 from simulation import Json, events
 
 import hedgerow
 
-USES_THREADS = {"threads": True, "asyncio": False}[sys.argv[1]]
 CLOSE_TIMEOUT = 60
 
 
 @dataclass
-class Call:
+class Call(transfers.Call):
     """The fields of all calls. Each call uses only its own."""
 
-    call: str
     key: str = ""
-    name: str = ""
     value: str = "v"
     id: str | None = None
     fence: Json | None = None
@@ -50,6 +49,7 @@ class Call:
     callbacks: bool = False
     on_send: bool = False
     handler_puts: str = ""
+    stream_handlers: bool = False
     key_states: list[str] = field(default_factory=list)
     on_alarm: str | None = None
     alarm_timeout_ms: float | None = None
@@ -88,6 +88,7 @@ class Session:
         self._mirror: Any = None
         self._wakings: dict[str, Any] = defaultdict(threading.Event if USES_THREADS else asyncio.Event)
         """Each is set when the consumers of its key, prefix or topic wake."""
+        self._transfers = transfers.Transfers()
         self._log = LineCounter()
         logging.getLogger("hedgerow").handlers = [self._log]
 
@@ -117,6 +118,8 @@ class Session:
         try:
             events.append({"event": "return", "number": number, "value": await self._call(number, call)})
         except hedgerow.HedgerowError as error:
+            if error.lost is not None:
+                notice(f"lost {error.lost.start} to {error.lost.stop}")
             if isinstance(error, hedgerow.RejectedError):
                 notice(f"rejected with {error.rejection.code} and {error.rejection.text}")
             events.append({"event": "failure", "number": number, "code": error.code, "message": error.message})
@@ -212,6 +215,8 @@ class Session:
                 attach = hedgerow.attach if USES_THREADS else hedgerow.attach_async
                 options: Json = {**self._settings, "on_send": handler_of(call) if call.on_send else None}
                 options |= script_handlers_of(call)
+                if call.stream_handlers:
+                    options |= dict.fromkeys(("on_stream", "on_stream_broadcast"), transfers.handle_stream)
                 try:
                     self._cluster = await result_of(attach(self._address, background=call.background, **options))
                 except ValueError as error:
@@ -225,12 +230,12 @@ class Session:
             case "close":
                 await result_of(cluster.close())
             case _:
-                raise ValueError(f"there is no call {call.call}")
+                return await self._transfers.call(cluster, call, timeout, partial(report_element, number))
         return None
 
     async def _consume(self, number: int, call: Call, manager: Any, text_of: Callable[[Any], str]) -> None:
         async def take(text: str) -> None:
-            events.append({"event": "element", "number": number, "text": text})
+            report_element(number, text)
             if call.sleeps:
                 await result_of(self._wakings[call.key].wait())
 
@@ -238,12 +243,8 @@ class Session:
             elements = await enter(block, manager)
             if call.call == "subscribe":
                 await take("subscribed")
-            if USES_THREADS:
-                for element in elements:
-                    await take(text_of(element))
-            else:
-                async for element in elements:
-                    await take(text_of(element))
+            async for element in each_of(elements):
+                await take(text_of(element))
 
     async def _hold(self, name: str, manager: Any) -> Any:
         async def notice_loss() -> None:
@@ -260,6 +261,10 @@ class Session:
     async def _release(self, name: str) -> None:
         with suppress(hedgerow.HedgerowError):  # the end of a block reports a loss again
             await self._blocks.pop(name).aclose()
+
+
+def report_element(number: int, text: str) -> None:
+    events.append({"event": "element", "number": number, "text": text})
 
 
 def text_of_message(message: Any) -> str:
@@ -337,17 +342,6 @@ def callback_of(function: Callable[..., Coroutine[Any, Any, object]]) -> Callabl
     return (lambda *arguments: run_blocking(function(*arguments))) if USES_THREADS else function
 
 
-async def enter(block: AsyncExitStack, manager: Any) -> Any:
-    return block.enter_context(manager) if USES_THREADS else await block.enter_async_context(manager)
-
-
-async def sleep(seconds: float) -> None:
-    if USES_THREADS:
-        simulation.sleep(seconds)
-    else:
-        await asyncio.sleep(seconds)
-
-
 def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
     """Starts a thread or a task. Returns the function that cancels it, for a thread as Ctrl-C does."""
 
@@ -369,22 +363,6 @@ def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
     thread = threading.Thread(target=run_blocking, args=[exit_on_error()], daemon=True)
     thread.start()
     return interrupt
-
-
-def run_blocking(work: Coroutine[Any, Any, object]) -> object:
-    try:
-        work.send(None)
-    except StopIteration as end:
-        return end.value
-    raise RuntimeError("a thread's coroutine has waited for an event loop")
-
-
-async def result_of(returned: Awaitable[Any] | Any) -> Any:
-    return await returned if inspect.isawaitable(returned) else returned
-
-
-def notice(text: str) -> None:
-    events.append({"event": "notice", "text": text})
 
 
 def snake_case(fields: Json) -> Json:

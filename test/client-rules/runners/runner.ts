@@ -1,6 +1,7 @@
 // The runner of the TypeScript client. It simulates the clock and the connections, and makes the public calls.
+import { createInterface } from "node:readline";
 import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
-import type { AttachedNode } from "../../../src/api/attached-node.ts";
+import type { AttachedClient } from "../../../src/api/attached-node.ts";
 import type { ClusterClient } from "../../../src/api/cluster.ts";
 import type { SendContext } from "../../../src/api/handlers.ts";
 import type { Subscription } from "../../../src/api/topics.ts";
@@ -17,6 +18,7 @@ import { random, restartRandom } from "../../kit/seeds.ts";
 import type { Call, ScriptOptions } from "../case.ts";
 import type { Command, Report, ResponsePart, RunnerEvent } from "../runner-process.ts";
 import { scriptHandlers } from "./scripts.ts";
+import { type TransferFields, Transfers } from "./transfers.ts";
 
 /** Turns of the event loop without an event, after which the client is idle. No I/O is pending. */
 const IDLE_TURNS = 4;
@@ -65,6 +67,7 @@ class Session {
     },
     onError: ({ code }) => this.#notice(`mirror failed: ${code}`),
   };
+  readonly #transfers = new Transfers({ notice: (text) => this.#notice(text), sleep });
   #cluster: ClusterClient;
 
   constructor(private readonly settings: Omit<Extract<Command, { do: "begin" }>, "do">) {
@@ -78,7 +81,8 @@ class Session {
       (value = null) => this.events.push({ event: "return", number, value }),
       (error) => {
         if (!HedgerowError.is(error)) throw error;
-        const { rejection } = error;
+        const { rejection, lost } = error;
+        if (lost) this.#notice(`lost ${lost.from} to ${lost.to}`);
         if (rejection) this.#notice(`rejected with ${rejection.code} and ${rejection.text}`);
         this.events.push({ event: "failure", number, code: error.code, message: error.message });
       },
@@ -88,18 +92,21 @@ class Session {
   async #call(number: number, given: Call, signal: AbortSignal): Promise<unknown> {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
-    const { background, callbacks, onSend, handlerPuts, ...ofScripts } = more;
+    const { background, callbacks, onSend, handlerPuts, streamHandlers, ...ofScripts } = more;
     const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers, ...ofWork } = ofScripts;
-    const { owner, lingerMs = 0, failures, sleeps, fromNow, initial, bytes = 0, ...other } = ofWork;
+    const { owner, lingerMs = 0, failures, sleeps, fromNow, initial, bytes = 0, ...last } = ofWork;
+    const { script, expiryMs, start, pausesMs, takes, metadata, ...ofMembers } = last;
+    const { onlySendTo, skipSelf, ...other } = ofMembers;
     refuseFields(other);
-    const cluster = this.#cluster as AttachedNode;
+    const cluster = this.#cluster as AttachedClient;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
     const limits = { timeoutMs, signal };
     const fenced = { ...limits, fence };
     const write = { ...fenced, ifVersion, id };
+    const take = (text: string) => this.events.push({ event: "element", number, text });
     const consume = async (texts: AsyncIterable<string>): Promise<void> => {
       for await (const text of texts) {
-        this.events.push({ event: "element", number, text });
+        take(text);
         if (sleeps) await this.#waking(key).promise;
       }
       if (signal.aborted) throw new HedgerowError("canceled", "the loop has ended");
@@ -195,6 +202,7 @@ class Session {
           ...settings,
           ...(onSend && { onSend: handle }),
           ...scriptHandlers(ofScripts),
+          ...(streamHandlers && this.#transfers.handlers()),
           background,
           logger: this.#logger,
         };
@@ -227,7 +235,7 @@ class Session {
       case "close":
         return cluster.close();
       default:
-        throw new Error(`there is no call ${call satisfies never}`);
+        return this.#transfers.call(cluster, { ...last, call, name }, limits, take);
     }
   }
 
@@ -307,7 +315,7 @@ class Session {
 }
 
 /** The fields of all calls. Each call uses only its own. */
-interface AllFields extends ScriptOptions {
+interface AllFields extends ScriptOptions, TransferFields {
   readonly key: string;
   readonly name: string;
   readonly value?: string;
@@ -322,6 +330,7 @@ interface AllFields extends ScriptOptions {
   readonly callbacks?: true;
   readonly onSend?: true;
   readonly handlerPuts?: string;
+  readonly streamHandlers?: true;
   readonly owner?: string;
   readonly lingerMs?: number;
   readonly failures?: number;
@@ -375,7 +384,8 @@ async function advance({ events }: Session, endMs: number): Promise<void> {
 }
 
 let session!: Session;
-for await (const line of console) {
+// Unlike `console`, readline takes linear time for a line of many megabytes.
+for await (const line of createInterface(process.stdin)) {
   if (line === "") continue;
   const command: Command = JSON.parse(line);
   switch (command.do) {

@@ -112,5 +112,5 @@ test("at a node of 0.6.0, spill stores, streams and their handlers are not_suppo
   ])
     expect((await expectCode(call(), "not_supported")).message).toContain("older than 0.7.0");
   const replies = await Array.fromAsync(node.broadcastStream("a"));
-  expect(replies).toMatchObject([{ error: { name: "Error" } }]);
+  expect(replies).toMatchObject([{ error: { code: "outcome_unknown", message: "no paper" } }]);
 });

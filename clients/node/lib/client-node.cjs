@@ -1728,12 +1728,10 @@ function batchFromWire(response) {
 function replyFromWire({
   node,
   outcome,
-  errorCode
+  errorCode = ""
 }) {
   if (outcome.case !== "error")
     return { node, data: outcome.value ?? new Uint8Array };
-  if (errorCode === undefined)
-    return { node, error: new Error(outcome.value) };
   return { node, error: failureFromWire({ code: errorCode, message: outcome.value }) };
 }
 function failureFromWire({
@@ -7863,6 +7861,7 @@ class RecordSender {
   #writer = 0n;
   #stored = 0;
   #sending = null;
+  #hasFailed = false;
   #refusal = null;
   #closing = null;
   #isOver = false;
@@ -7918,6 +7917,8 @@ class RecordSender {
     this.#end();
   }
   async #close() {
+    if (this.#hasFailed)
+      this.#sending = null;
     try {
       while (this.unsent > 0 && !this.#isOver)
         await this.flush();
@@ -7944,8 +7945,9 @@ class RecordSender {
   }
   #startSending() {
     if (this.#sending === null) {
+      this.#hasFailed = false;
       this.#sending = this.#keepAlive.track(this.#send());
-      this.#sending.catch(() => {});
+      this.#sending.catch(() => this.#hasFailed = true);
     }
     return this.#sending;
   }
@@ -9705,11 +9707,16 @@ function transferCallsOf(calls, clientTimeoutMs, shutdown) {
       try {
         return await calls.unary(method, request, { timeoutMs, ...options });
       } catch (error) {
-        const isUnknown = HedgerowError.is(error) && error.cause instanceof UnknownMethod;
+        const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
         throw isUnknown ? olderNodeError(name, error) : withFix(error);
       }
     }
   };
+}
+function isUnknownMethod({ code, message, cause }) {
+  if (code === "forbidden")
+    return /HedgerowService\/Spill(Find|Fetch) /.test(message);
+  return cause instanceof UnknownMethod;
 }
 function olderNodeError(name, cause) {
   const feature = name.startsWith("spill") ? "spill stores" : "streams";

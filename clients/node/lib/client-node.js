@@ -1478,12 +1478,10 @@ function batchFromWire(response) {
 function replyFromWire({
   node,
   outcome,
-  errorCode
+  errorCode = ""
 }) {
   if (outcome.case !== "error")
     return { node, data: outcome.value ?? new Uint8Array };
-  if (errorCode === undefined)
-    return { node, error: new Error(outcome.value) };
   return { node, error: failureFromWire({ code: errorCode, message: outcome.value }) };
 }
 function failureFromWire({
@@ -7630,6 +7628,7 @@ class RecordSender {
   #writer = 0n;
   #stored = 0;
   #sending = null;
+  #hasFailed = false;
   #refusal = null;
   #closing = null;
   #isOver = false;
@@ -7685,6 +7684,8 @@ class RecordSender {
     this.#end();
   }
   async #close() {
+    if (this.#hasFailed)
+      this.#sending = null;
     try {
       while (this.unsent > 0 && !this.#isOver)
         await this.flush();
@@ -7711,8 +7712,9 @@ class RecordSender {
   }
   #startSending() {
     if (this.#sending === null) {
+      this.#hasFailed = false;
       this.#sending = this.#keepAlive.track(this.#send());
-      this.#sending.catch(() => {});
+      this.#sending.catch(() => this.#hasFailed = true);
     }
     return this.#sending;
   }
@@ -9472,11 +9474,16 @@ function transferCallsOf(calls, clientTimeoutMs, shutdown) {
       try {
         return await calls.unary(method, request, { timeoutMs, ...options });
       } catch (error) {
-        const isUnknown = HedgerowError.is(error) && error.cause instanceof UnknownMethod;
+        const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
         throw isUnknown ? olderNodeError(name, error) : withFix(error);
       }
     }
   };
+}
+function isUnknownMethod({ code, message, cause }) {
+  if (code === "forbidden")
+    return /HedgerowService\/Spill(Find|Fetch) /.test(message);
+  return cause instanceof UnknownMethod;
 }
 function olderNodeError(name, cause) {
   const feature = name.startsWith("spill") ? "spill stores" : "streams";

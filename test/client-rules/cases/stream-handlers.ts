@@ -27,7 +27,7 @@ const ATTACHED: Step[] = [
 /** The process gets a stream to the leader, whose handler follows the script. */
 function handling(script: string, fields: Fields = {}): Step[] {
   const stream = { id: "s", metadata: { id: "upload", script } };
-  const delivery = { kind: "DELIVERY_KIND_STREAM", token: "7", from: "m1", stream, ...fields };
+  const delivery = { kind: "DELIVERY_KIND_SEND", token: "7", from: "m1", stream, ...fields };
   return [...ATTACHED, deliver(delivery)];
 }
 
@@ -92,7 +92,7 @@ export const STREAM_HANDLERS: readonly Case[] = [
   {
     name: "a stream to all members needs no token",
     steps: [
-      handling("read x", { kind: "DELIVERY_KIND_STREAM_BROADCAST", token: "" }),
+      handling("read x", { kind: "DELIVERY_KIND_BROADCAST", token: "" }),
       [read(1, messages("a", END)), { notices: "read: a END" }, write(1, "x"), SUCCEEDS],
     ],
   },

@@ -13,7 +13,8 @@ export class OpenWriters {
   /** Closes the writers that a program has dropped. They would keep their stores alive. */
   readonly #abandoned = new FinalizationRegistry<RecordSender>((sender) => {
     const store = this.#open.get(sender);
-    if (store !== undefined) void this.#close(sender, store, closedWriterError(store.name));
+    if (store !== undefined && sender.refusal === null)
+      void this.#close(sender, store, closedWriterError(store.name));
   });
   /** Set when the client closes. */
   #refusal: HedgerowError | null = null;

@@ -74,11 +74,10 @@ export class RecordSender {
     }
   }
 
-  /** Refuses further records with `reason`, and flushes. Only the first call gets the error. */
+  /** Refuses further records with `reason`, and flushes. All calls get the same result. */
   close(reason: HedgerowError): Promise<void> {
-    if (this.#closing !== null) return this.#closing.catch(() => {});
     this.#refusal ??= reason;
-    this.#closing = this.#close();
+    this.#closing ??= this.#close();
     return this.#closing;
   }
 

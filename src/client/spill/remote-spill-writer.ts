@@ -14,6 +14,7 @@ export class RemoteSpillWriter implements ClientSpillWriter {
   readonly #maxRecordBytes: number;
   readonly #pacer: ItemPacer;
   #isWaiting = false;
+  #isClosed = false;
 
   constructor(store: StoreLink, sender: RecordSender, maxRecordBytes: number) {
     this.#store = store;
@@ -48,8 +49,12 @@ export class RemoteSpillWriter implements ClientSpillWriter {
     await this.#sender.flush();
   }
 
+  /** Only the program's first call gets the error, even if the client's `close` has closed the writer before. */
   close(): Promise<void> {
-    return this.#sender.close(closedWriterError(this.#store.name));
+    const closing = this.#sender.close(closedWriterError(this.#store.name));
+    if (this.#isClosed) return closing.catch(() => {});
+    this.#isClosed = true;
+    return closing;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -180,6 +180,15 @@ test("a closing client warns of the records that it cannot flush", async () => {
   }
 });
 
+test("if a closing client cannot flush a writer, the writer's own close fails too", async () => {
+  const { writer, writers, lastCall } = await openWriter();
+  void writer.append("a");
+  void writers.closeAll(STOPPED);
+  await lastCall().fail("no_space");
+  await expectCode(writer.close(), "no_space");
+  await writer.close();
+});
+
 test("a writer that the program has dropped is flushed and closed", async () => {
   const { store, calls } = scriptedStore();
   await settled((() => void store.writer().append("a"))());

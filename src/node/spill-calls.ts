@@ -1,4 +1,5 @@
 import type { DescMessage, DescMethodUnary, MessageShape } from "@bufbuild/protobuf";
+import { isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
 import type { ClientMemory } from "../concurrency/client-memory.ts";
 import { HedgerowError, usageError } from "../errors.ts";
@@ -7,13 +8,12 @@ import {
   type SpillAppendRequest,
   type SpillFetchRequest,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { BatchItems, MAX_BATCH_BYTES, type WireBatch } from "../rpc/byte-batch.ts";
+import { batchBytesOf, BatchItems, checkBatchBytes, type WireBatch } from "../rpc/byte-batch.ts";
 import { freeKept } from "../rpc/kept-encoding.ts";
 import { type PeerHandler, type PeerRoute, serve, type ServedCall } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { fetchRecords } from "../spill/handles/fetch-records.ts";
-import { isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { LoadedSegments } from "../spill/handles/loaded-segments.ts";
 import type { LocalSpillStore } from "../spill/local-spill-store.ts";
 import type { Spill } from "../spill/spill.ts";
@@ -77,14 +77,11 @@ export class SpillCalls {
 
   async #append(request: SpillAppendRequest, call: ServedCall) {
     const { handle, writer, first, records } = request;
-    const bytes = (records?.values.length ?? 0) + (records?.offsets.length ?? 0);
     const items = new BatchItems(records);
-    if (bytes > MAX_BATCH_BYTES && items.length > 1) {
-      const message = `a batch of several records has ${bytes} bytes, the limit is ${MAX_BATCH_BYTES}: split it`;
-      throw new HedgerowError("too_large", message);
-    }
+    checkBatchBytes("records", items);
     if (writer === 0n && (items.length > 0 || first > 0n))
       throw usageError("the batch has no writer: get a number by a SpillAppend without records");
+    const bytes = batchBytesOf(items);
     return this.#run("SpillAppend", handle, bytes, call, async ({ writers }, operation) => {
       if (writer === 0n) return { writer: BigInt(writers.add()) };
       await writers.append(Number(writer), Number(first), items, operation);

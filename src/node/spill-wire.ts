@@ -1,16 +1,16 @@
-import { create, type DescField } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { SpillLimits, SpillStore, TierStats } from "../api/spill.ts";
 import { HedgerowError } from "../errors.ts";
 import {
-  ByteBatchSchema,
   type SpillFetchResponse,
   SpillFetchResponseSchema,
   type SpillLimits as WireLimits,
   type SpillStatus,
   SpillStatusSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { batchEncodingOf } from "../rpc/batch-encoding.ts";
 import type { WireBatch } from "../rpc/byte-batch.ts";
 import { decodeAndKeep } from "../rpc/kept-encoding.ts";
 import { isExpiry, MAX_EXPIRY_MS, MIN_EXPIRY_MS, otherLimit } from "../spill/limits.ts";
@@ -98,21 +98,9 @@ function tierToWire({ records, bytes, segments }: TierStats) {
 }
 
 /** Returns a response with a copy of the records. That copy is the encoded response, so sending it needs no other. */
-export function fetchResponseOf({ values, offsets }: WireBatch, to: number): SpillFetchResponse {
-  const [batch, response] = [ByteBatchSchema.field, SpillFetchResponseSchema.field];
-  const records = [
-    headOf(batch.values, values.length),
-    values,
-    headOf(batch.offsets, offsets.length),
-    offsets,
-  ];
-  const recordsBytes = records.reduce((sum, { length }) => sum + length, 0);
-  const end = new BinaryWriter().tag(response.to.number, WireType.Varint).uint64(to).finish();
-  const bytes = Buffer.concat([headOf(response.records, recordsBytes), ...records, end]);
+export function fetchResponseOf(records: WireBatch, to: number): SpillFetchResponse {
+  const { field } = SpillFetchResponseSchema;
+  const end = new BinaryWriter().tag(field.to.number, WireType.Varint).uint64(to).finish();
+  const bytes = Buffer.concat([...batchEncodingOf(field.records, records), end]);
   return decodeAndKeep(SpillFetchResponseSchema, bytes);
-}
-
-/** The bytes before the value of a field that has a length. */
-function headOf({ number }: DescField, length: number): Uint8Array {
-  return new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(length).finish();
 }

@@ -5,7 +5,7 @@ export const MAX_BATCH_BYTES = 1024 * 1024;
 /** The same for a batch that a client sends. Its whole request must fit into the 1 MiB that nginx accepts by default. */
 export const MAX_SENT_BATCH_BYTES = 1_000_000;
 
-const OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
+export const OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
 /** A builder's buffers start small, since most batches of a stream have one short message. */
 const FIRST_VALUE_BYTES = 1024;
 const FIRST_OFFSETS = 16;
@@ -37,6 +37,19 @@ export class BatchItems implements Iterable<Uint8Array> {
   *[Symbol.iterator](): IterableIterator<Uint8Array> {
     for (let i = 0; i < this.length; i++) yield this.at(i);
   }
+}
+
+/** Bytes of a batch's values and offsets. */
+export function batchBytesOf({ length, values, offsets }: BatchItems): number {
+  return length === 0 ? 0 : values.length + offsets.byteLength;
+}
+
+/** Throws `too_large` for a batch of several items above `MAX_BATCH_BYTES`. */
+export function checkBatchBytes(noun: "messages" | "records", items: BatchItems): void {
+  const bytes = batchBytesOf(items);
+  if (items.length <= 1 || bytes <= MAX_BATCH_BYTES) return;
+  const problem = `a batch of several ${noun} has ${bytes} bytes, the limit is ${MAX_BATCH_BYTES}`;
+  throw new HedgerowError("too_large", `${problem}: split it`);
 }
 
 function offsetsOf(bytes: Uint8Array, valueBytes: number): Int32Array {

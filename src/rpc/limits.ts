@@ -23,6 +23,8 @@ export const DEFAULT_TIMEOUT_MS = 10_000;
 export const MAX_TIMEOUT_MS = 3_600_000;
 /** Maximum timeout of a stream in milliseconds, which is the longest time of a timer. */
 export const MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
+/** Maximum milliseconds for which a node lets `WriteStream` and `ReadStream` wait. */
+export const STREAM_WAIT_MS = 2_000;
 
 /** The least that the log's clock advances in a millisecond of another machine's monotonic clock. */
 export const SLOWEST_RATE = 0.95;

@@ -1,9 +1,9 @@
 import { type ErrorCode, HedgerowError } from "../../errors.ts";
 import type { StreamFailure, StreamPart } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { BatchItems } from "../../rpc/byte-batch.ts";
+import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import { failureFromWire } from "../cluster/from-wire.ts";
 import { type ItemBatch, ItemIterator } from "../items/item-iterator.ts";
-import { STREAM_WAIT_MS } from "../transport/retry-rules.ts";
 import type { TransferCalls } from "../transport/transfer-calls.ts";
 import { OutgoingMessages } from "./outgoing-messages.ts";
 import { StallTimer } from "./stall-timer.ts";

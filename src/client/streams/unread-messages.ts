@@ -1,6 +1,6 @@
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import type { HedgerowError } from "../../errors.ts";
-import type { BatchItems } from "../../rpc/byte-batch.ts";
+import { batchBytesOf, type BatchItems } from "../../rpc/byte-batch.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
 /** Bytes that a part counts besides its batch. */
@@ -73,6 +73,6 @@ export class UnreadMessages {
   }
 }
 
-function bytesOf({ messages: { values, offsets } }: ReceivedPart): number {
-  return values.length + offsets.byteLength + PART_BYTES;
+function bytesOf({ messages }: ReceivedPart): number {
+  return batchBytesOf(messages) + PART_BYTES;
 }

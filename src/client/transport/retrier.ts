@@ -8,7 +8,7 @@ import {
   ReadStreamRequestSchema,
   WriteStreamRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
+import { MAX_STREAM_TIMEOUT_MS, STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
@@ -24,7 +24,6 @@ import {
   isOutcomeUnknownToClient,
   mayRepeat,
   type SlowAttemptRule,
-  STREAM_WAIT_MS,
 } from "./retry-rules.ts";
 import { NotSent } from "./sharing/shared-attempt.ts";
 

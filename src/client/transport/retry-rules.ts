@@ -10,9 +10,6 @@ import { isPermanentRefusal } from "../../rpc/refusals.ts";
  */
 export type Idempotency = "read" | "idempotent" | "at most once";
 
-/** Maximum milliseconds that a node lets `WriteStream` and `ReadStream` wait. */
-export const STREAM_WAIT_MS = 2_000;
-
 type Method = keyof typeof HedgerowService.method;
 
 /** "by id": "idempotent" if the request has an id, since the database inserts a version with an id only once. */

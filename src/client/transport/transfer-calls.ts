@@ -2,11 +2,11 @@ import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import { rejectAfterTurn } from "../../runtime/reject-after-turn.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { UnknownMethod, withFix } from "./connection.ts";
-import { STREAM_WAIT_MS } from "./retry-rules.ts";
 
 /** Minimum timeout of a call with records, in milliseconds. A node waits 10 s for a silent host. */
 const RECORDS_TIMEOUT_MS = 30_000;

@@ -1,11 +1,10 @@
 import type { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { HedgerowError } from "../../errors.ts";
+import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
-/** Maximum milliseconds for which WriteStream and ReadStream wait. */
-const MAX_WAIT_MS = 2_000;
-/** Share of a shorter timeout for which they wait, so the response still arrives in time. */
+/** Share of a short timeout for which a call waits, so the response still arrives in time. */
 const MAX_WAIT_SHARE = 0.9;
 
 /** The time for which one call of WriteStream or ReadStream may wait. */
@@ -16,7 +15,7 @@ export class LongPoll {
     private readonly clock: Clock,
     private readonly call: Pick<ServedCall, "timeoutMs" | "signal">,
   ) {
-    this.#until = clock.now() + Math.min(MAX_WAIT_MS, MAX_WAIT_SHARE * call.timeoutMs);
+    this.#until = clock.now() + Math.min(STREAM_WAIT_MS, MAX_WAIT_SHARE * call.timeoutMs);
   }
 
   get isOver(): boolean {

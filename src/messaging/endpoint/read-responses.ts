@@ -5,13 +5,12 @@ import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { EventLoopBudget, StreamBudget } from "../../concurrency/event-loop-budget.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { ReadStreamResponseSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { BatchBuilder, MAX_BATCH_BYTES } from "../../rpc/byte-batch.ts";
+import { BatchBuilder, MAX_BATCH_BYTES, OFFSET_BYTES } from "../../rpc/byte-batch.ts";
 import { readyValue } from "../../runtime/ready-value.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { LongPoll } from "./long-poll.ts";
 import { SMALL_BATCH_BYTES } from "./written-messages.ts";
 
-const OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
 /** Bytes of a part beside its messages, address and failure. */
 const PART_BYTES = 32;
 

@@ -2,12 +2,12 @@ import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import type { ReadStreamRequest, WriteStreamRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
-import { BatchItems, MAX_BATCH_BYTES } from "../../rpc/byte-batch.ts";
+import { BatchItems, checkBatchBytes } from "../../rpc/byte-batch.ts";
 import type { Replies, ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { LongPoll } from "./long-poll.ts";
 import { type Incoming, type ReadResponse, ReadResponses } from "./read-responses.ts";
-import { bytesOf, type WriteResult, WrittenMessages } from "./written-messages.ts";
+import { type WriteResult, WrittenMessages } from "./written-messages.ts";
 
 /** Memory of an open stream, with a small batch in each direction. */
 const ENDPOINT_BYTES = 32 * 1024;
@@ -86,10 +86,7 @@ export class StreamEndpoint {
   /** Throws `too_large`. */
   #checkSizes(items: BatchItems): void {
     const { maxMessageBytes } = this.options;
-    if (items.length > 1 && bytesOf(items) > MAX_BATCH_BYTES) {
-      const problem = `a batch of several messages is over ${MAX_BATCH_BYTES} bytes`;
-      throw new HedgerowError("too_large", `${problem}: split it`);
-    }
+    checkBatchBytes("messages", items);
     if (items.values.length <= maxMessageBytes) return;
     for (const message of items) checkBytes("message", message, maxMessageBytes);
   }

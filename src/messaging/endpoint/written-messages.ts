@@ -1,7 +1,7 @@
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { HedgerowError } from "../../errors.ts";
-import { BatchItems } from "../../rpc/byte-batch.ts";
+import { batchBytesOf, BatchItems } from "../../rpc/byte-batch.ts";
 import type { Replies } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { LongPoll } from "./long-poll.ts";
@@ -96,7 +96,7 @@ export class WrittenMessages implements Replies {
   }
 
   #accept({ sequence, items, end }: WrittenBatch): void {
-    if (bytesOf(items) > SMALL_BATCH_BYTES && !this.memory.isWithinShare("streams"))
+    if (batchBytesOf(items) > SMALL_BATCH_BYTES && !this.memory.isWithinShare("streams"))
       throw this.memory.refusalError();
     this.#sequence = sequence;
     if (items.length > 0 && !this.#isDiscarding) this.#replaceItems(items);
@@ -113,7 +113,7 @@ export class WrittenMessages implements Replies {
   }
 
   #replaceItems(items: BatchItems): void {
-    this.memory.change("streams", bytesOf(items) - bytesOf(this.#items));
+    this.memory.change("streams", batchBytesOf(items) - batchBytesOf(this.#items));
     this.#items = items;
     this.#next = 0;
     this.#changed.wakeAll();
@@ -123,9 +123,4 @@ export class WrittenMessages implements Replies {
     const problem = `batch ${sequence} does not follow batch ${this.#sequence}`;
     return new HedgerowError("conflict", `${problem}: send each batch until it is accepted`);
   }
-}
-
-/** Bytes of a batch's values and offsets. */
-export function bytesOf({ length, values, offsets }: BatchItems): number {
-  return length === 0 ? 0 : values.length + offsets.byteLength;
 }

@@ -1,10 +1,8 @@
-import { MAX_BATCH_BYTES, type WireBatch } from "../../rpc/byte-batch.ts";
+import { MAX_BATCH_BYTES, OFFSET_BYTES, type WireBatch } from "../../rpc/byte-batch.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Columns } from "../batch.ts";
 import { type Catalog, isRemote, type StoredSegment } from "../catalog.ts";
 import type { LoadedSegments, SegmentSource } from "./loaded-segments.ts";
-
-const OFFSET_BYTES = Int32Array.BYTES_PER_ELEMENT;
 
 /** Indexes of records: `from` up to, but not including, `to`. */
 interface RecordRange {

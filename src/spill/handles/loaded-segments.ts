@@ -1,4 +1,5 @@
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import { OFFSET_BYTES } from "../../rpc/byte-batch.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
@@ -157,5 +158,5 @@ export class LoadedSegments {
 }
 
 function bytesOf({ valueBytes, count }: StoredSegment): number {
-  return valueBytes + count * Int32Array.BYTES_PER_ELEMENT;
+  return valueBytes + count * OFFSET_BYTES;
 }

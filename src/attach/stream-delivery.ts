@@ -79,7 +79,7 @@ export class StreamDelivery {
 
   lostProcessError(): HedgerowError {
     const problem = `the attached process on ${this.parts.node.config.address} ended during the stream`;
-    const message = `${this.#call}: ${problem}: check which messages took effect`;
+    const message = `${this.#callName}: ${problem}: check which messages took effect`;
     return new HedgerowError("outcome_unknown", message);
   }
 
@@ -121,7 +121,7 @@ export class StreamDelivery {
     this.#endpoint.written.discard();
   }
 
-  get #call(): string {
+  get #callName(): string {
     return this.stream.kind === DeliveryKind.SEND ? "streamToLeader" : "streamBroadcast";
   }
 

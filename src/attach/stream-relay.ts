@@ -52,7 +52,7 @@ export class StreamRelay {
   onStream(messages: Replies, context: StreamContext): Replies {
     const delivery = this.#newDelivery(DeliveryKind.SEND, messages, context);
     const { deliveries } = this.parts.grants.leadership ?? {};
-    if (deliveries !== undefined) untilAbort(context.signal, deliveries.enter());
+    if (deliveries !== undefined) leaveAtEnd(context.signal, deliveries.enter());
     return this.#repliesOf(delivery, context, this.#deliverToLeader(delivery, context.signal));
   }
 
@@ -62,18 +62,18 @@ export class StreamRelay {
     const isReceiver = ({ roles, outbox }: Attachment) =>
       roles.handlesStreamBroadcast && outbox.hasStream;
     const receivers = attachments.all().filter(isReceiver).toArray();
-    const noHandler = () => {
+    const noHandlerError = () => {
       const problem = `no attached process on ${node.config.address} takes the stream`;
       const fix = "start its service, and attach it with onStreamBroadcast";
       return new HedgerowError("no_handler", `streamBroadcast: ${problem}: ${fix}`);
     };
     const deliveries = this.#fanOut(messages, receivers.length, context);
     const [oldest] = deliveries;
-    if (oldest === undefined) throw new RelayError(noHandler());
+    if (oldest === undefined) throw new RelayError(noHandlerError());
     const results = deliveries.map(async (delivery, index) => {
       if (delivery !== oldest) delivery.dropReplies();
       const hasHandled = await this.#deliverBroadcast(delivery, receivers[index] as Attachment);
-      if (delivery === oldest && !hasHandled) throw noHandler();
+      if (delivery === oldest && !hasHandled) throw noHandlerError();
       delivery.leaveMessages();
     });
     return this.#repliesOf(oldest, context, Promise.all(results));
@@ -142,7 +142,7 @@ export class StreamRelay {
 
   /** The delivery's replies. They end when `handled` settles, with its error. */
   #repliesOf(delivery: StreamDelivery, context: StreamContext, handled: Promise<unknown>): Replies {
-    untilAbort(context.signal, this.parts.inProgress.enter());
+    leaveAtEnd(context.signal, this.parts.inProgress.enter());
     const settled = handled.then(
       () => delivery.finish(),
       (error: unknown) => delivery.fail(HedgerowError.from(error)),
@@ -183,7 +183,7 @@ export class StreamRelay {
 }
 
 /** Calls `leave` at the end of a stream, which is after its last reply has left. */
-function untilAbort(signal: AbortSignal, leave: () => void): void {
+function leaveAtEnd(signal: AbortSignal, leave: () => void): void {
   if (signal.aborted) leave();
   else onAbort(signal, leave);
 }

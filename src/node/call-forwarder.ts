@@ -58,7 +58,7 @@ export class CallForwarder {
     serve(forwardCall, async ({ method: name, data }, call) => {
       const local = this.#localRoutes.get(name);
       // This process has issued no id of that kind.
-      if (local === undefined) throw goneError("id", this.options.self);
+      if (local === undefined) throw goneError("spill store or stream", this.options.self);
       const response = await local.handle(decodeAndKeep(local.method.input, data), call);
       return { data: encodeKept(local.method.output, response as MessageInitShape<DescMessage>) };
     }),

@@ -3,13 +3,13 @@ import { errorFields, type HedgerowError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { RecordSender } from "./record-sender.ts";
 import { closedWriterError, RemoteSpillWriter } from "./remote-spill-writer.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { StoreAccess } from "./store-access.ts";
 
-const MISSING = "records of a spill store may be missing: close each writer, and await that";
+const MISSING_RECORDS = "records of a spill store may be missing: close each writer, and await that";
 
 /** The open writers of all spill stores of a client. */
 export class OpenWriters {
-  readonly #open = new Map<RecordSender, StoreLink>();
+  readonly #open = new Map<RecordSender, StoreAccess>();
   /** Closes the writers that a program has dropped. They would keep their stores alive. */
   readonly #abandoned = new FinalizationRegistry<RecordSender>((sender) => {
     const store = this.#open.get(sender);
@@ -21,7 +21,7 @@ export class OpenWriters {
 
   constructor(private readonly logger: Logger) {}
 
-  open(store: StoreLink, maxRecordBytes: number): ClientSpillWriter {
+  open(store: StoreAccess, maxRecordBytes: number): ClientSpillWriter {
     if (this.#refusal !== null) throw this.#refusal;
     const sender = this.#addSender(store);
     const writer = new RemoteSpillWriter(store, sender, maxRecordBytes);
@@ -29,11 +29,11 @@ export class OpenWriters {
     return writer;
   }
 
-  async flush(store: StoreLink): Promise<void> {
+  async flush(store: StoreAccess): Promise<void> {
     await Promise.all(this.#sendersOf(store).map((sender) => sender.flush()));
   }
 
-  drop(store: StoreLink, reason: HedgerowError): void {
+  drop(store: StoreAccess, reason: HedgerowError): void {
     for (const sender of this.#sendersOf(store)) sender.drop(reason);
   }
 
@@ -46,27 +46,27 @@ export class OpenWriters {
   /** Ends the writers that `closeAll` has not flushed in time. */
   dropAll(reason: HedgerowError): void {
     for (const [sender, { name }] of this.#open) {
-      if (sender.unsent > 0) this.logger.warn(MISSING, { store: name, records: sender.unsent });
+      if (sender.unsent > 0) this.logger.warn(MISSING_RECORDS, { store: name, records: sender.unsent });
       sender.drop(reason);
     }
   }
 
-  #addSender(store: StoreLink): RecordSender {
+  #addSender(store: StoreAccess): RecordSender {
     const sender: RecordSender = new RecordSender(store, () => this.#open.delete(sender));
     this.#open.set(sender, store);
     return sender;
   }
 
-  #sendersOf(store: StoreLink): RecordSender[] {
-    return [...this.#open].flatMap(([sender, its]) => (its === store ? [sender] : []));
+  #sendersOf(store: StoreAccess): RecordSender[] {
+    return [...this.#open].flatMap(([sender, target]) => (target === store ? [sender] : []));
   }
 
-  async #close(sender: RecordSender, store: StoreLink, reason: HedgerowError): Promise<void> {
+  async #close(sender: RecordSender, store: StoreAccess, reason: HedgerowError): Promise<void> {
     try {
       await sender.close(reason);
     } catch (error) {
       if (store.calls.shutdown.aborted) return; // `dropAll` has warned
-      this.logger.warn(MISSING, {
+      this.logger.warn(MISSING_RECORDS, {
         store: store.name,
         records: sender.unsent,
         ...errorFields(error),

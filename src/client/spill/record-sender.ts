@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import { BatchBuilder } from "../../rpc/byte-batch.ts";
 import { KeepAlive } from "./keep-alive.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { StoreAccess } from "./store-access.ts";
 
 /**
  * The two buffers of a writer, and their calls. One buffer fills while the other is sent. That one stays unchanged until the
@@ -26,7 +26,7 @@ export class RecordSender {
 
   /** Gets the writer's number at once, since the store may be close to its expiry. */
   constructor(
-    private readonly store: StoreLink,
+    private readonly store: StoreAccess,
     private readonly onEnd: () => void,
   ) {
     this.#keepAlive = new KeepAlive(store.calls, store.expiryMs, () => this.#ping());

@@ -6,25 +6,25 @@ import { onLeave } from "../../runtime/iteration.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { ItemIterator } from "../items/item-iterator.ts";
 import { KeepAlive } from "./keep-alive.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { StoreAccess } from "./store-access.ts";
 
 /** Ends the iterations that a program has dropped without leaving them. They would keep their stores alive. */
-const abandoned = new FinalizationRegistry<Fetcher>((fetcher) => fetcher.end());
+const abandoned = new FinalizationRegistry<BatchFetcher>((fetcher) => fetcher.end());
 
 /** Reads a store's records by `SpillFetch`, one response ahead. */
 export class RemoteSpillReader implements SpillReader {
-  readonly #store: StoreLink;
+  readonly #store: StoreAccess;
   readonly #options: SpillReadOptions;
   readonly #flushWriters: () => Promise<void>;
 
-  constructor(store: StoreLink, options: SpillReadOptions, flushWriters: () => Promise<void>) {
+  constructor(store: StoreAccess, options: SpillReadOptions, flushWriters: () => Promise<void>) {
     this.#store = store;
     this.#options = options;
     this.#flushWriters = flushWriters;
   }
 
   batches(): AsyncIterableIterator<SpillBatch> {
-    const fetcher = new Fetcher(this.#store, this.#options.signal);
+    const fetcher = new BatchFetcher(this.#store, this.#options.signal);
     const batches = this.#fetchAll(fetcher);
     abandoned.register(batches, fetcher);
     return onLeave(batches, () => fetcher.leave());
@@ -34,7 +34,7 @@ export class RemoteSpillReader implements SpillReader {
     return new ItemIterator(this.#store.calls.clock, this.batches());
   }
 
-  async *#fetchAll(fetcher: Fetcher): AsyncGenerator<SpillBatch, void, undefined> {
+  async *#fetchAll(fetcher: BatchFetcher): AsyncGenerator<SpillBatch, void, undefined> {
     const { operation } = fetcher;
     let next = this.#options.from ?? 0;
     let to: number | undefined;
@@ -73,14 +73,14 @@ export class RemoteSpillReader implements SpillReader {
 }
 
 /** The calls of one iteration. It has no reference to the iteration. */
-class Fetcher {
+class BatchFetcher {
   readonly operation: Operation;
   /** Whether the program has left the loop, and so gets no error. */
   isLeft = false;
   readonly #keepAlive: KeepAlive;
 
   constructor(
-    private readonly store: StoreLink,
+    private readonly store: StoreAccess,
     signal: AbortSignal | undefined,
   ) {
     const { calls, name, expiryMs, closed } = store;

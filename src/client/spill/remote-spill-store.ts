@@ -12,10 +12,10 @@ import { callOf } from "../cluster/client-keys.ts";
 import type { TransferCalls } from "../transport/transfer-calls.ts";
 import type { OpenWriters } from "./open-writers.ts";
 import { RemoteSpillReader } from "./remote-spill-reader.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { StoreAccess } from "./store-access.ts";
 
 /** The parts of a client that its spill stores share. */
-export interface SpillOwner {
+export interface SpillParts {
   readonly calls: TransferCalls;
   readonly writers: OpenWriters;
   /** Counts the calls that the client's `close` waits for. */
@@ -27,37 +27,37 @@ export class RemoteSpillStore implements ClientSpillStore {
   readonly name: string;
   readonly handle: string;
   readonly maxRecordBytes: number;
-  readonly #owner: SpillOwner;
-  readonly #link: StoreLink;
+  readonly #parts: SpillParts;
+  readonly #access: StoreAccess;
   readonly #closed = new AbortController();
   /** The `SpillFree` in flight or done; null before, and after its failure. */
   #freeing: Promise<unknown> | null = null;
 
-  constructor(owner: SpillOwner, given: SpillStatus | undefined) {
+  constructor(parts: SpillParts, given: SpillStatus | undefined) {
     const status = checkedStatus(given);
     const { name, handle = "", maxRecordBytes = 0 } = status;
     const { expiryMs } = statsOf(status).limits;
     this.name = name;
     this.handle = handle;
     this.maxRecordBytes = maxRecordBytes;
-    this.#owner = owner;
-    this.#link = { calls: owner.calls, name, handle, expiryMs, closed: this.#closed.signal };
+    this.#parts = parts;
+    this.#access = { calls: parts.calls, name, handle, expiryMs, closed: this.#closed.signal };
   }
 
   writer(): ClientSpillWriter {
     this.#closed.signal.throwIfAborted();
-    return this.#owner.writers.open(this.#link, this.maxRecordBytes);
+    return this.#parts.writers.open(this.#access, this.maxRecordBytes);
   }
 
   reader(options?: SpillReadOptions): SpillReader {
     this.#closed.signal.throwIfAborted();
     checkReadOptions(options);
-    const flushWriters = () => this.#owner.writers.flush(this.#link);
-    return new RemoteSpillReader(this.#link, { ...options }, flushWriters);
+    const flushWriters = () => this.#parts.writers.flush(this.#access);
+    return new RemoteSpillReader(this.#access, { ...options }, flushWriters);
   }
 
   stats(options?: CallOptions): Promise<SpillStats> {
-    const { calls, writers, inFlight } = this.#owner;
+    const { calls, writers, inFlight } = this.#parts;
     return inFlight.run(async () => {
       checkArguments("stats", {}, options, OPTIONS_OF.call);
       using operation = new Operation(
@@ -65,10 +65,10 @@ export class RemoteSpillStore implements ClientSpillStore {
         "stats",
         options ?? {},
         Infinity,
-        this.#link.closed,
+        this.#access.closed,
       );
       operation.check();
-      await operation.race(writers.flush(this.#link));
+      await operation.race(writers.flush(this.#access));
       const timeoutMs = options?.timeoutMs === undefined ? undefined : operation.remainingMs();
       const call = callOf({ timeoutMs, signal: options?.signal });
       const { store } = await calls.call("spillFind", { store: this.handle }, call);
@@ -77,13 +77,13 @@ export class RemoteSpillStore implements ClientSpillStore {
   }
 
   async close(): Promise<void> {
-    const { calls, writers, inFlight } = this.#owner;
+    const { calls, writers, inFlight } = this.#parts;
     const reason = new HedgerowError(
       "not_found",
       `spill store ${this.name} was closed: open it again`,
     );
     this.#closed.abort(reason);
-    writers.drop(this.#link, reason);
+    writers.drop(this.#access, reason);
     this.#freeing ??= inFlight.run(() => calls.call("spillFree", { handle: this.handle }));
     try {
       await this.#freeing;

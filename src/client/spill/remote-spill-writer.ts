@@ -5,18 +5,18 @@ import { HedgerowError } from "../../errors.ts";
 import { itemBytesOf } from "../items/item-bytes.ts";
 import { ItemPacer } from "../items/item-pacer.ts";
 import type { RecordSender } from "./record-sender.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { StoreAccess } from "./store-access.ts";
 
 /** Checks and paces a program's records. The store refers only to the `RecordSender`, so an abandoned writer is collected. */
 export class RemoteSpillWriter implements ClientSpillWriter {
-  readonly #store: StoreLink;
+  readonly #store: StoreAccess;
   readonly #sender: RecordSender;
   readonly #maxRecordBytes: number;
   readonly #pacer: ItemPacer;
   #isWaiting = false;
   #isClosed = false;
 
-  constructor(store: StoreLink, sender: RecordSender, maxRecordBytes: number) {
+  constructor(store: StoreAccess, sender: RecordSender, maxRecordBytes: number) {
     this.#store = store;
     this.#sender = sender;
     this.#maxRecordBytes = maxRecordBytes;

@@ -3,10 +3,10 @@ import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { BatchBuilder } from "../../rpc/byte-batch.ts";
 import { itemBytesOf } from "../items/item-bytes.ts";
 import { ItemPacer } from "../items/item-pacer.ts";
-import type { StreamLink } from "./stream-link.ts";
+import type { StreamAccess } from "./stream-access.ts";
 
 export interface OutgoingMessagesOptions {
-  readonly link: StreamLink;
+  readonly access: StreamAccess;
   /** Names a message in errors. */
   readonly what: string;
   readonly maxMessageBytes: number;
@@ -28,7 +28,7 @@ export class OutgoingMessages {
   #leaveInput: (() => void) | null = null;
 
   constructor(private readonly options: OutgoingMessagesOptions) {
-    this.#changed = new ConditionVariable(options.link.calls.clock);
+    this.#changed = new ConditionVariable(options.access.calls.clock);
   }
 
   /**
@@ -36,7 +36,7 @@ export class OutgoingMessages {
    * `finally` blocks. Throws the input's error, `too_large` and `invalid_argument`.
    */
   async sendAll(input: StreamInput): Promise<void> {
-    const pacer = new ItemPacer(this.options.link.calls.clock);
+    const pacer = new ItemPacer(this.options.access.calls.clock);
     const isAsync = Symbol.asyncIterator in input;
     const iterator = isAsync ? input[Symbol.asyncIterator]() : input[Symbol.iterator]();
     let leaving: Promise<unknown> | undefined;
@@ -121,7 +121,7 @@ export class OutgoingMessages {
   }
 
   async #write(batch: BatchBuilder): Promise<void> {
-    const { calls, id: stream, signal } = this.options.link;
+    const { calls, id: stream, signal } = this.options.access;
     const end = this.#isEndDue;
     const request = { stream, sequence: ++this.#sequence, messages: batch.toWire(), end };
     this.#isEndDue = false;

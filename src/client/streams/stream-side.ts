@@ -7,7 +7,7 @@ import { type ItemBatch, ItemIterator } from "../items/item-iterator.ts";
 import type { TransferCalls } from "../transport/transfer-calls.ts";
 import { OutgoingMessages } from "./outgoing-messages.ts";
 import { StallTimer } from "./stall-timer.ts";
-import type { StreamLink } from "./stream-link.ts";
+import type { StreamAccess } from "./stream-access.ts";
 import { type ReceivedPart, UnreadMessages } from "./unread-messages.ts";
 
 const MAX_UNREAD_BYTES = { sender: 16 * 1024 * 1024, handler: 1024 * 1024 };
@@ -51,10 +51,10 @@ export class StreamSide {
 
   /** Begins to read the stream with this id. Returns its other direction. */
   start(id: string, maxMessageBytes: number): OutgoingMessages {
-    const link = { calls: this.calls, id, signal: this.signal };
+    const access = { calls: this.calls, id, signal: this.signal };
     const onFailure = (error: unknown) => this.fail(this.#cutError(HedgerowError.from(error)));
     this.#outgoing = new OutgoingMessages({
-      link,
+      access,
       what: this.role === "sender" ? "message" : "reply",
       maxMessageBytes,
       onFailure,
@@ -63,7 +63,7 @@ export class StreamSide {
         this.#checkStall();
       },
     });
-    this.#readAll(link).catch(onFailure);
+    this.#readAll(access).catch(onFailure);
     return this.#outgoing;
   }
 
@@ -114,7 +114,7 @@ export class StreamSide {
     this.fail(ENDED);
   }
 
-  async #readAll({ calls, id: stream, signal }: StreamLink): Promise<void> {
+  async #readAll({ calls, id: stream, signal }: StreamAccess): Promise<void> {
     for (let sequence = 1n; !this.#unread.hasEnded;) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();

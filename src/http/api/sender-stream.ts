@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
-import type { Incoming } from "../../messaging/endpoint/read-responses.ts";
+import type { ReadMessage } from "../../messaging/endpoint/read-responses.ts";
 import {
   StreamEndpoint,
   type StreamEndpointOptions,
@@ -14,7 +14,7 @@ const LEASE_MS = 10_000;
 
 interface SenderStreamOptions extends Omit<StreamEndpointOptions, "start" | "endsWithReads"> {
   /** Opens the library's stream. */
-  readonly open: (input: Replies, signal: AbortSignal) => AsyncIterator<Incoming>;
+  readonly open: (input: Replies, signal: AbortSignal) => AsyncIterator<ReadMessage>;
   /** Aborts with a ConnectError when the node stops, or the sender's token loses its permission. */
   readonly ended: AbortSignal;
   /** Called once, after `close` or the end of the lease. */

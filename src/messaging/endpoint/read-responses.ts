@@ -17,7 +17,7 @@ const PART_BYTES = 32;
 export type ReadResponse = MessageInitShape<typeof ReadStreamResponseSchema>;
 
 /** A message, or one member's reply to a stream to all members. */
-export type Incoming = Uint8Array | BroadcastReply;
+export type ReadMessage = Uint8Array | BroadcastReply;
 
 interface Part {
   readonly messages: BatchBuilder;
@@ -49,7 +49,7 @@ export class ReadResponses {
   }
 
   /** Gathers the source's messages until it ends, or until `cut`. Never rejects. */
-  async drain(source: AsyncIterator<Incoming>): Promise<void> {
+  async drain(source: AsyncIterator<ReadMessage>): Promise<void> {
     const budget = new StreamBudget(EventLoopBudget.ofStreams(this.clock));
     try {
       while (!this.#isCut) {
@@ -94,10 +94,10 @@ export class ReadResponses {
   }
 
   /** Bytes by which the next response grows. */
-  #bytesOf(incoming: Incoming): number {
-    if (incoming instanceof Uint8Array) return incoming.length + OFFSET_BYTES;
-    const partBytes = this.#parts.has(incoming.node) ? 0 : PART_BYTES + incoming.node.length;
-    const { length } = "data" in incoming ? incoming.data : incoming.error.message;
+  #bytesOf(message: ReadMessage): number {
+    if (message instanceof Uint8Array) return message.length + OFFSET_BYTES;
+    const partBytes = this.#parts.has(message.node) ? 0 : PART_BYTES + message.node.length;
+    const { length } = "data" in message ? message.data : message.error.message;
     return partBytes + length + OFFSET_BYTES;
   }
 
@@ -108,13 +108,13 @@ export class ReadResponses {
     return total <= MAX_BATCH_BYTES && total <= this.memory.streamBytes;
   }
 
-  #add(incoming: Incoming): void {
-    const bytes = this.#bytesOf(incoming);
+  #add(message: ReadMessage): void {
+    const bytes = this.#bytesOf(message);
     // The other messages of this turn of the event loop, and the stream's end, share the response.
     if (this.#parts.size === 0) this.clock.schedule(0, () => this.#changed.wakeAll());
-    if (incoming instanceof Uint8Array) this.#partOf("").messages.add(incoming);
-    else if ("data" in incoming) this.#partOf(incoming.node).messages.add(incoming.data);
-    else this.#partOf(incoming.node).failure = HedgerowError.from(incoming.error);
+    if (message instanceof Uint8Array) this.#partOf("").messages.add(message);
+    else if ("data" in message) this.#partOf(message.node).messages.add(message.data);
+    else this.#partOf(message.node).failure = HedgerowError.from(message.error);
     this.#gatheredBytes += bytes;
     this.memory.take("streams", bytes);
   }

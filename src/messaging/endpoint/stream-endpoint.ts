@@ -6,7 +6,7 @@ import { BatchItems, checkBatchBytes } from "../../rpc/byte-batch.ts";
 import type { Replies, ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { LongPoll } from "./long-poll.ts";
-import { type Incoming, type ReadResponse, ReadResponses } from "./read-responses.ts";
+import { type ReadMessage, type ReadResponse, ReadResponses } from "./read-responses.ts";
 import { type WriteResult, WrittenMessages } from "./written-messages.ts";
 
 /** Memory of an open stream, with a small batch in each direction. */
@@ -16,9 +16,9 @@ export interface StreamEndpointOptions {
   readonly clock: Clock;
   readonly memory: ClientMemory;
   readonly maxMessageBytes: number;
-  /** Called once, at the client's first call, with the messages that the client writes. Returns those that it reads. */
-  readonly start: (written: Replies) => AsyncIterator<Incoming>;
-  /** Whether the end of those also ends the client's writes, as for a sender. A handler may still reply. */
+  /** Called once, at the client's first call, with the messages that the client writes. Returns the messages that it reads. */
+  readonly start: (written: Replies) => AsyncIterator<ReadMessage>;
+  /** Whether the end of the client's reads also ends its writes, as for a sender. A handler may still reply. */
   readonly endsWithReads: boolean;
 }
 

@@ -7,7 +7,7 @@ import {
   ReadStreamResponseSchema,
   WriteStreamRequestSchema,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Incoming } from "../../../src/messaging/endpoint/read-responses.ts";
+import type { ReadMessage } from "../../../src/messaging/endpoint/read-responses.ts";
 import { StreamEndpoint } from "../../../src/messaging/endpoint/stream-endpoint.ts";
 import { Mailbox } from "../../../src/messaging/mailbox.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
@@ -22,7 +22,7 @@ const CALL = { timeoutMs: 10_000 };
 const STOPPED = new HedgerowError("stopped", "the node is stopping");
 
 /** An endpoint whose client reads `source`, or else what it writes. */
-function setUp(source?: AsyncIterator<Incoming>, containerBytes = Infinity) {
+function setUp(source?: AsyncIterator<ReadMessage>, containerBytes = Infinity) {
   const clock = new ManualClock();
   const memory = new ClientMemory(clock, silentLogger, { containerBytes, spillBytes: 0 });
   const start = (written: Replies) => source ?? written;
@@ -48,8 +48,8 @@ function setUp(source?: AsyncIterator<Incoming>, containerBytes = Infinity) {
   };
 }
 
-function mailboxOf(...values: Incoming[]): Mailbox<Incoming> {
-  const mailbox = new Mailbox<Incoming>({});
+function mailboxOf(...values: ReadMessage[]): Mailbox<ReadMessage> {
+  const mailbox = new Mailbox<ReadMessage>({});
   for (const value of values) mailbox.put(value, () => {});
   return mailbox;
 }

@@ -1,7 +1,7 @@
 import type { TransferCalls } from "../transport/transfer-calls.ts";
 
 /** One side of an open stream, as its two directions see it. */
-export interface StreamLink {
+export interface StreamAccess {
   readonly calls: TransferCalls;
   /** The node's id for this side. */
   readonly id: string;

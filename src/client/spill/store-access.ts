@@ -1,7 +1,7 @@
 import type { TransferCalls } from "../transport/transfer-calls.ts";
 
 /** One spill store, as its writers and readers see it. */
-export interface StoreLink {
+export interface StoreAccess {
   readonly calls: TransferCalls;
   readonly name: string;
   readonly handle: string;

@@ -31,7 +31,7 @@ export default command({
   async run(context, { from, skipLost, json, ...server }, [name = ""]) {
     const endless = { ...server, timeout: Infinity, once: !isHandle(name) };
     return await withClient(context, endless, async (client) => {
-      using store = isHandle(name)
+      const store = isHandle(name)
         ? await StoreByHandle.find(context, client, name)
         : storeByName(client, name);
       let next = from;
@@ -67,7 +67,6 @@ function storeByName(client: HedgerowClient, name: string) {
     read: (from: bigint): AsyncIterable<RecordPart> => client.spillRead({ name, from }),
     status: async () =>
       (await client.spillStats({ name }, { timeoutMs: STATS_TIMEOUT_MS })).stores[0],
-    [Symbol.dispose]() {},
   };
 }
 

@@ -1,14 +1,13 @@
 import { durationMs } from "@bufbuild/protobuf/wkt";
-import { KeepAlive } from "../../client/spill/keep-alive.ts";
-import { HedgerowError } from "../../errors.ts";
+import { RecordSender } from "../../client/spill/record-sender.ts";
+import { RemoteSpillReader } from "../../client/spill/remote-spill-reader.ts";
+import { closedWriterError } from "../../client/spill/remote-spill-writer.ts";
+import type { StoreAccess } from "../../client/spill/store-access.ts";
+import { RECORDS_TIMEOUT_MS, type TransferCalls } from "../../client/transport/transfer-calls.ts";
 import type { SpillStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { BatchBuilder, BatchItems } from "../../rpc/byte-batch.ts";
 import { DEFAULT_EXPIRY_MS } from "../../spill/limits.ts";
 import type { HedgerowClient } from "../client.ts";
 import type { CliContext } from "../context.ts";
-
-/** Options of each call. A node waits 10 s for a silent host. */
-const CALL = { timeoutMs: 30_000 };
 
 /** Consecutive records, and the index of the first. */
 export interface RecordPart {
@@ -16,88 +15,55 @@ export interface RecordPart {
   readonly records: readonly Uint8Array[];
 }
 
-/** A spill store at any node. It stays alive until this is disposed, even while a pipe of the command is silent. */
-export class StoreByHandle implements Disposable {
-  readonly #keepAlive: KeepAlive;
-
-  private constructor(
-    { runtime, stop }: CliContext,
-    private readonly client: HedgerowClient,
-    private readonly handle: string,
-    expiryMs: number,
-  ) {
-    const calls = { clock: runtime.clock, shutdown: stop };
-    this.#keepAlive = new KeepAlive(calls, expiryMs, () => this.status());
-  }
+/** A spill store at any node. The client's writer and reader keep it alive, even while a pipe of the command is silent. */
+export class StoreByHandle {
+  private constructor(private readonly store: StoreAccess) {}
 
   /** Throws `not_found`. */
   static async find(
-    context: CliContext,
+    { runtime: { clock }, stop }: CliContext,
     client: HedgerowClient,
     handle: string,
   ): Promise<StoreByHandle> {
-    const { store } = await client.spillFind({ store: handle }, CALL);
+    const calls: TransferCalls = {
+      clock,
+      shutdown: stop,
+      call: (name, request, options) =>
+        client[name](request as never, { timeoutMs: RECORDS_TIMEOUT_MS, ...options }) as never,
+    };
+    const { store } = await calls.call("spillFind", { store: handle });
     const expiry = store?.limits?.expiry;
-    return new StoreByHandle(
-      context,
-      client,
-      handle,
-      expiry ? durationMs(expiry) : DEFAULT_EXPIRY_MS,
-    );
+    const expiryMs = expiry ? durationMs(expiry) : DEFAULT_EXPIRY_MS;
+    const name = store?.name ?? handle;
+    return new StoreByHandle({ calls, name, handle, expiryMs, closed: stop });
   }
 
   async status(): Promise<SpillStatus | undefined> {
-    return (await this.#keepAlive.track(this.client.spillFind({ store: this.handle }, CALL))).store;
+    const { calls, handle } = this.store;
+    return (await calls.call("spillFind", { store: handle })).store;
   }
 
   /** Appends each group of records as soon as it arrives. Returns the number of all records. */
   async append(groups: AsyncIterable<readonly Uint8Array[]>): Promise<bigint> {
-    const { client, handle } = this;
-    const { writer } = await this.#keepAlive.track(client.spillAppend({ handle }, CALL));
-    let first = 0n;
-    for await (const group of groups) {
-      for (const batch of batchesOf(group)) {
-        const request = { handle, writer, first, records: batch.toWire() };
-        await this.#keepAlive.track(client.spillAppend(request, CALL));
-        first += BigInt(batch.length);
+    const sender = new RecordSender(this.store, () => {});
+    let count = 0;
+    try {
+      for await (const group of groups) {
+        for (const record of group) while (!sender.tryAdd(record)) await sender.sendOldest();
+        await sender.flush();
+        count += group.length;
       }
+    } finally {
+      sender.drop(closedWriterError(this.store.name));
     }
-    return first;
+    return BigInt(count);
   }
 
   /** Yields the records from this index that exist when it begins. */
   async *read(from: bigint): AsyncGenerator<RecordPart> {
-    const { client, handle } = this;
-    let end: { readonly to: bigint } | undefined;
-    for (let first = from; end === undefined || first < end.to;) {
-      const fetching = client.spillFetch({ handle, from: first, ...end }, CALL);
-      const response = await this.#keepAlive.track(fetching);
-      end ??= { to: response.to };
-      if (first >= end.to) return;
-      const records = [...new BatchItems(response.records)];
-      if (records.length === 0)
-        throw new HedgerowError(
-          "internal",
-          `the response lacks record ${first}: read again from there`,
-        );
-      yield { first, records };
-      first += BigInt(records.length);
-    }
+    const options = { from: Number(from), signal: this.store.closed };
+    const reader = new RemoteSpillReader(this.store, options, async () => {});
+    for await (const batch of reader.batches())
+      yield { first: BigInt(batch.first), records: [...batch] };
   }
-
-  [Symbol.dispose](): void {
-    this.#keepAlive.stop();
-  }
-}
-
-function* batchesOf(records: readonly Uint8Array[]): Generator<BatchBuilder> {
-  let batch = new BatchBuilder();
-  for (const record of records) {
-    if (!batch.fits(record.length)) {
-      yield batch;
-      batch = new BatchBuilder();
-    }
-    batch.add(record);
-  }
-  yield batch;
 }

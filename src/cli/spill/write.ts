@@ -84,7 +84,7 @@ export default command({
 });
 
 async function writeByHandle(context: CliContext, client: HedgerowClient, handle: string) {
-  using store = await StoreByHandle.find(context, client, handle);
+  const store = await StoreByHandle.find(context, client, handle);
   const records = await store.append(inputLines(context));
   return { records, store: await store.status(), created: false };
 }

@@ -6,6 +6,6 @@ export interface StoreAccess {
   readonly name: string;
   readonly handle: string;
   readonly expiryMs: number;
-  /** Aborts with `not_found` when the program closes this store object. */
+  /** Ends all calls. A client aborts it with `not_found` when the program closes the store object. */
   readonly closed: AbortSignal;
 }

@@ -9,7 +9,7 @@ import type { Calls } from "./calls.ts";
 import { UnknownMethod, withFix } from "./connection.ts";
 
 /** Minimum timeout of a call with records, in milliseconds. A node waits 10 s for a silent host. */
-const RECORDS_TIMEOUT_MS = 30_000;
+export const RECORDS_TIMEOUT_MS = 30_000;
 /** Maximum timeout of `CloseStream`, in milliseconds. No caller waits for it, and the node ends an unused stream by itself. */
 const CLOSE_STREAM_TIMEOUT_MS = 2_000;
 

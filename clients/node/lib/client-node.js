@@ -3341,37 +3341,40 @@ function retryDelayFromWire(ms) {
   return ms === 0 ? undefined : ms;
 }
 
-// src/client/transport/batch-request.ts
+// src/rpc/batch-encoding.ts
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+function batchEncodingOf(field, { values, offsets }) {
+  const content = [
+    headOf(ByteBatchSchema.field.values, values.length),
+    values,
+    headOf(ByteBatchSchema.field.offsets, offsets.length),
+    offsets
+  ];
+  return [headOf(field, lengthOf(content)), ...content];
+}
+function headOf({ number }, length) {
+  return new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(length).finish();
+}
+
+// src/client/transport/batch-request.ts
 var LARGE_BYTES = 16 * 1024;
 function withOneCopy(schema, codec) {
   const field = schema.fields.find(({ message }) => message === ByteBatchSchema);
   if (field === undefined)
     return codec;
-  const { values: valuesField, offsets: offsetsField } = ByteBatchSchema.field;
   return {
     parse: codec.parse,
     serialize(request) {
       const batch = Reflect.get(request, field.localName);
       if (!isLarge(batch))
         return codec.serialize(request);
-      const { values, offsets } = batch;
-      const content = [
-        headOf(valuesField, values.length),
-        values,
-        headOf(offsetsField, offsets.length),
-        offsets
-      ];
       const others = codec.serialize({ ...request, [field.localName]: undefined });
-      return joinBytes([others, headOf(field, lengthOf(content)), ...content]);
+      return joinBytes([others, ...batchEncodingOf(field, batch)]);
     }
   };
 }
 function isLarge(batch) {
   return batch !== undefined && batch.values.length >= LARGE_BYTES;
-}
-function headOf({ number }, length) {
-  return new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(length).finish();
 }
 
 // src/client/transport/response-decoder.ts
@@ -4437,7 +4440,6 @@ function interruptedError(what, reason) {
 }
 
 // src/client/transport/retry-rules.ts
-var STREAM_WAIT_MS = 2000;
 var IDEMPOTENCY = {
   status: "read",
   put: "by id",
@@ -5641,6 +5643,7 @@ var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
 var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
 var MAX_FORWARDED_BYTES = MESSAGE_LIMIT_RANGE.max + 2 * 1024 * 1024;
 var MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
+var STREAM_WAIT_MS = 2000;
 var SLOWEST_RATE = 0.95;
 
 // src/client/transport/log-time.ts
@@ -7201,6 +7204,9 @@ class BatchItems {
       yield this.at(i);
   }
 }
+function batchBytesOf({ length, values, offsets }) {
+  return length === 0 ? 0 : values.length + offsets.byteLength;
+}
 function offsetsOf(bytes, valueBytes) {
   if (bytes.length % OFFSET_BYTES !== 0)
     throw invalidOffsetsError();
@@ -7399,7 +7405,7 @@ class RemoteSpillReader {
     this.#flushWriters = flushWriters;
   }
   batches() {
-    const fetcher = new Fetcher(this.#store, this.#options.signal);
+    const fetcher = new BatchFetcher(this.#store, this.#options.signal);
     const batches = this.#fetchAll(fetcher);
     abandoned.register(batches, fetcher);
     return onLeave(batches, () => fetcher.leave());
@@ -7447,7 +7453,7 @@ class RemoteSpillReader {
   }
 }
 
-class Fetcher {
+class BatchFetcher {
   store;
   operation;
   isLeft = false;
@@ -7501,39 +7507,39 @@ class RemoteSpillStore {
   name;
   handle;
   maxRecordBytes;
-  #owner;
-  #link;
+  #parts;
+  #access;
   #closed = new AbortController;
   #freeing = null;
-  constructor(owner, given) {
+  constructor(parts, given) {
     const status = checkedStatus(given);
     const { name, handle = "", maxRecordBytes = 0 } = status;
     const { expiryMs } = statsOf(status).limits;
     this.name = name;
     this.handle = handle;
     this.maxRecordBytes = maxRecordBytes;
-    this.#owner = owner;
-    this.#link = { calls: owner.calls, name, handle, expiryMs, closed: this.#closed.signal };
+    this.#parts = parts;
+    this.#access = { calls: parts.calls, name, handle, expiryMs, closed: this.#closed.signal };
   }
   writer() {
     this.#closed.signal.throwIfAborted();
-    return this.#owner.writers.open(this.#link, this.maxRecordBytes);
+    return this.#parts.writers.open(this.#access, this.maxRecordBytes);
   }
   reader(options) {
     this.#closed.signal.throwIfAborted();
     checkReadOptions(options);
-    const flushWriters = () => this.#owner.writers.flush(this.#link);
-    return new RemoteSpillReader(this.#link, { ...options }, flushWriters);
+    const flushWriters = () => this.#parts.writers.flush(this.#access);
+    return new RemoteSpillReader(this.#access, { ...options }, flushWriters);
   }
   stats(options) {
-    const { calls, writers, inFlight } = this.#owner;
+    const { calls, writers, inFlight } = this.#parts;
     return inFlight.run(async () => {
       let __stack = [];
       try {
         checkArguments("stats", {}, options, OPTIONS_OF.call);
-        const operation = __using(__stack, new Operation(calls.clock, "stats", options ?? {}, Infinity, this.#link.closed), 0);
+        const operation = __using(__stack, new Operation(calls.clock, "stats", options ?? {}, Infinity, this.#access.closed), 0);
         operation.check();
-        await operation.race(writers.flush(this.#link));
+        await operation.race(writers.flush(this.#access));
         const timeoutMs = options?.timeoutMs === undefined ? undefined : operation.remainingMs();
         const call = callOf({ timeoutMs, signal: options?.signal });
         const { store } = await calls.call("spillFind", { store: this.handle }, call);
@@ -7546,10 +7552,10 @@ class RemoteSpillStore {
     });
   }
   async close() {
-    const { calls, writers, inFlight } = this.#owner;
+    const { calls, writers, inFlight } = this.#parts;
     const reason = new HedgerowError("not_found", `spill store ${this.name} was closed: open it again`);
     this.#closed.abort(reason);
-    writers.drop(this.#link, reason);
+    writers.drop(this.#access, reason);
     this.#freeing ??= inFlight.run(() => calls.call("spillFree", { handle: this.handle }));
     try {
       await this.#freeing;
@@ -7597,9 +7603,9 @@ function tierOf(tier) {
 
 // src/client/spill/client-spills.ts
 class ClientSpills {
-  owner;
-  constructor(owner) {
-    this.owner = owner;
+  parts;
+  constructor(parts) {
+    this.parts = parts;
   }
   async open(name, given = {}) {
     const { memoryBytes, diskBytes, expiryMs } = given;
@@ -7608,13 +7614,13 @@ class ClientSpills {
       ...diskBytes !== undefined && { diskBytes: BigInt(diskBytes) },
       ...expiryMs !== undefined && { expiry: durationFromMs4(expiryMs) }
     };
-    const { store } = await this.owner.calls.call("spillOpen", { name, limits });
-    return new RemoteSpillStore(this.owner, store);
+    const { store } = await this.parts.calls.call("spillOpen", { name, limits });
+    return new RemoteSpillStore(this.parts, store);
   }
   async find(nameOrHandle, options) {
-    const { calls } = this.owner;
+    const { calls } = this.parts;
     const { store } = await calls.call("spillFind", { store: nameOrHandle }, callOf(options));
-    return new RemoteSpillStore(this.owner, store);
+    return new RemoteSpillStore(this.parts, store);
   }
 }
 
@@ -7673,10 +7679,8 @@ class RecordSender {
     }
   }
   close(reason) {
-    if (this.#closing !== null)
-      return this.#closing.catch(() => {});
     this.#refusal ??= reason;
-    this.#closing = this.#close();
+    this.#closing ??= this.#close();
     return this.#closing;
   }
   drop(reason) {
@@ -7770,6 +7774,7 @@ class RemoteSpillWriter {
   #maxRecordBytes;
   #pacer;
   #isWaiting = false;
+  #isClosed = false;
   constructor(store, sender, maxRecordBytes) {
     this.#store = store;
     this.#sender = sender;
@@ -7803,7 +7808,11 @@ class RemoteSpillWriter {
     await this.#sender.flush();
   }
   close() {
-    return this.#sender.close(closedWriterError(this.#store.name));
+    const closing = this.#sender.close(closedWriterError(this.#store.name));
+    if (this.#isClosed)
+      return closing.catch(() => {});
+    this.#isClosed = true;
+    return closing;
   }
   [Symbol.asyncDispose]() {
     return this.close();
@@ -7837,14 +7846,14 @@ function pendingAppendError(name) {
 }
 
 // src/client/spill/open-writers.ts
-var MISSING = "records of a spill store may be missing: close each writer, and await that";
+var MISSING_RECORDS = "records of a spill store may be missing: close each writer, and await that";
 
 class OpenWriters {
   logger;
   #open = new Map;
   #abandoned = new FinalizationRegistry((sender) => {
     const store = this.#open.get(sender);
-    if (store !== undefined)
+    if (store !== undefined && sender.refusal === null)
       this.#close(sender, store, closedWriterError(store.name));
   });
   #refusal = null;
@@ -7873,7 +7882,7 @@ class OpenWriters {
   dropAll(reason) {
     for (const [sender, { name }] of this.#open) {
       if (sender.unsent > 0)
-        this.logger.warn(MISSING, { store: name, records: sender.unsent });
+        this.logger.warn(MISSING_RECORDS, { store: name, records: sender.unsent });
       sender.drop(reason);
     }
   }
@@ -7883,7 +7892,7 @@ class OpenWriters {
     return sender;
   }
   #sendersOf(store) {
-    return [...this.#open].flatMap(([sender, its]) => its === store ? [sender] : []);
+    return [...this.#open].flatMap(([sender, target]) => target === store ? [sender] : []);
   }
   async #close(sender, store, reason) {
     try {
@@ -7891,7 +7900,7 @@ class OpenWriters {
     } catch (error) {
       if (store.calls.shutdown.aborted)
         return;
-      this.logger.warn(MISSING, {
+      this.logger.warn(MISSING_RECORDS, {
         store: store.name,
         records: sender.unsent,
         ...errorFields(error)
@@ -7937,10 +7946,10 @@ class OutgoingMessages {
   #leaveInput = null;
   constructor(options) {
     this.options = options;
-    this.#changed = new ConditionVariable(options.link.calls.clock);
+    this.#changed = new ConditionVariable(options.access.calls.clock);
   }
   async sendAll(input) {
-    const pacer = new ItemPacer(this.options.link.calls.clock);
+    const pacer = new ItemPacer(this.options.access.calls.clock);
     const isAsync = Symbol.asyncIterator in input;
     const iterator = isAsync ? input[Symbol.asyncIterator]() : input[Symbol.iterator]();
     let leaving;
@@ -8016,7 +8025,7 @@ class OutgoingMessages {
     this.#changed.wakeAll();
   }
   async #write(batch) {
-    const { calls, id: stream, signal } = this.options.link;
+    const { calls, id: stream, signal } = this.options.access;
     const end = this.#isEndDue;
     const request = { stream, sequence: ++this.#sequence, messages: batch.toWire(), end };
     this.#isEndDue = false;
@@ -8117,8 +8126,8 @@ class UnreadMessages {
     }
   }
 }
-function bytesOf2({ messages: { values, offsets } }) {
-  return values.length + offsets.byteLength + PART_BYTES;
+function bytesOf2({ messages }) {
+  return batchBytesOf(messages) + PART_BYTES;
 }
 
 // src/client/streams/stream-side.ts
@@ -8154,10 +8163,10 @@ class StreamSide {
     return this.#over.signal;
   }
   start(id, maxMessageBytes) {
-    const link = { calls: this.calls, id, signal: this.signal };
+    const access = { calls: this.calls, id, signal: this.signal };
     const onFailure = (error) => this.fail(this.#cutError(HedgerowError.from(error)));
     this.#outgoing = new OutgoingMessages({
-      link,
+      access,
       what: this.role === "sender" ? "message" : "reply",
       maxMessageBytes,
       onFailure,
@@ -8166,7 +8175,7 @@ class StreamSide {
         this.#checkStall();
       }
     });
-    this.#readAll(link).catch(onFailure);
+    this.#readAll(access).catch(onFailure);
     return this.#outgoing;
   }
   read(itemsOf) {

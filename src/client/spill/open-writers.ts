@@ -5,7 +5,8 @@ import { RecordSender } from "./record-sender.ts";
 import { closedWriterError, RemoteSpillWriter } from "./remote-spill-writer.ts";
 import type { StoreAccess } from "./store-access.ts";
 
-const MISSING_RECORDS = "records of a spill store may be missing: close each writer, and await that";
+const MISSING_RECORDS =
+  "records of a spill store may be missing: close each writer, and await that";
 
 /** The open writers of all spill stores of a client. */
 export class OpenWriters {
@@ -46,7 +47,8 @@ export class OpenWriters {
   /** Ends the writers that `closeAll` has not flushed in time. */
   dropAll(reason: HedgerowError): void {
     for (const [sender, { name }] of this.#open) {
-      if (sender.unsent > 0) this.logger.warn(MISSING_RECORDS, { store: name, records: sender.unsent });
+      if (sender.unsent > 0)
+        this.logger.warn(MISSING_RECORDS, { store: name, records: sender.unsent });
       sender.drop(reason);
     }
   }

@@ -4,6 +4,7 @@ import type { Election } from "../leader/election.ts";
 import { HEAD_START_MS } from "../leader/leader-handover.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import type { Logger } from "../observe/logger.ts";
+import { sleep } from "../runtime/operation.ts";
 import type { Timer } from "../runtime/runtime.ts";
 import { type GrantableClaim, GrantLedger, type GrantLedgerOptions } from "./grant-ledger.ts";
 import type { GrantedRole, Grantee } from "./granted-role.ts";
@@ -212,7 +213,9 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   }
 
   async #replaceToken(token: number): Promise<void> {
-    const { finishTerm, election } = this.options;
+    const { clock, finishTerm, election } = this.options;
+    // The streams of a dead process first get their own error. The end of the term would give them `not_leader`.
+    if (this.deliveries.count > 0) await sleep(clock, 0);
     await finishTerm();
     if (this.term?.token !== token) return;
     await election.lease.replaceToken(token, "the grant of an attached process has ended");

@@ -136,6 +136,7 @@ const STATE_TRIAL = inFolder(
   "late-bids",
   "migration",
 );
+const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [
@@ -158,6 +159,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   FAIL_OVER_TIMES,
   ATTACH_TIMES,
   STATE_TRIAL,
+  BULK_TRIALS,
   SLOW_SIBLINGS,
   QUERY_PLANS,
   RESTORES,
@@ -266,6 +268,12 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [...STATE_TRIAL, "test/process/blocking-handlers.test.ts"],
     lanes: 2,
     needs: CLIENT_NEEDS,
+    isLong: true,
+  },
+  bulk: {
+    files: [...inFolder("interop", "{spill,stream}-trial"), ...BULK_TRIALS],
+    lanes: 2,
+    needs: ["nginx", "node20", ...CLIENT_NEEDS],
     isLong: true,
   },
   processes: {

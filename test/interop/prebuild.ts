@@ -5,6 +5,7 @@ import { $ } from "bun";
 import { inFolder } from "../kit/cli/process-kit.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
+import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
 import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
@@ -22,6 +23,7 @@ const drivers = [
   DRIVERS,
   RELEASED_DRIVERS,
   ATTACHED_DRIVERS,
+  BULK_DRIVERS,
   COUNTING_FROM_RESPONSE,
   UPDATING_DRIVERS,
   WATCHING_DRIVERS,

@@ -12,6 +12,8 @@ export interface Backends {
   readonly grpc: readonly string[];
   /** Idle timeout in seconds; undefined: the proxy's default. */
   readonly idleS?: number | undefined;
+  /** Whether nginx keeps its default limit of 1 MiB for the body of a request. */
+  readonly limitsBodies?: boolean;
 }
 
 interface Ports {
@@ -38,7 +40,7 @@ const nginx: Program = {
   stop: "SIGTERM",
   drain: "SIGQUIT",
   command: (file, folder) => ["nginx", "-p", folder, "-e", "stderr", "-c", file],
-  config: ({ http, grpc, idleS }, ports, folder) => {
+  config: ({ http, grpc, idleS, limitsBodies }, ports, folder) => {
     // Otherwise nginx counts each idle timeout as a failure of the node.
     const fails = idleS === undefined ? "" : " max_fails=0";
     return `
@@ -57,7 +59,7 @@ http {
   upstream hedgerow-grpc { ${lines(grpc, (each) => `server ${each};`)} }
   server {
     listen 127.0.0.1:${ports.http};
-    client_max_body_size 0;
+    ${limitsBodies ? "" : "client_max_body_size 0;"}
     location / { proxy_pass http://hedgerow; proxy_set_header Host $host; }
   }
   server {

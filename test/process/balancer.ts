@@ -8,6 +8,7 @@ import {
 } from "node:http";
 
 export class Balancer implements AsyncDisposable {
+  readonly #passed: { readonly target: string; readonly path: string }[] = [];
   #next = 0;
 
   private constructor(
@@ -28,13 +29,26 @@ export class Balancer implements AsyncDisposable {
     return balancer;
   }
 
+  /** The server of each request so far for this method of the client API. */
+  targetsOf(method: string): string[] {
+    return this.#passed
+      .filter(({ path }) => path.endsWith(`/${method}`))
+      .map(({ target }) => target);
+  }
+
   /** Skips servers without a listener. */
   async pass(targets: readonly string[], incoming: IncomingMessage, answer: ServerResponse) {
     const chunks: Buffer[] = [];
-    for await (const chunk of incoming) chunks.push(chunk as Buffer);
+    try {
+      for await (const chunk of incoming) chunks.push(chunk as Buffer);
+    } catch {
+      return; // the client has left in the middle of its request
+    }
     for (let attempt = 0; attempt < targets.length; attempt++) {
       const target = targets[this.#next++ % targets.length] as string;
-      if (await forward(target, incoming, Buffer.concat(chunks), answer)) return;
+      if (!(await forward(target, incoming, Buffer.concat(chunks), answer))) continue;
+      this.#passed.push({ target, path: incoming.url ?? "" });
+      return;
     }
     answer.writeHead(503, { "content-type": "text/html" });
     answer.end("<html><body><h1>503 Service Unavailable</h1></body></html>\n");

@@ -1,0 +1,125 @@
+// The driver of DRIVER.md for Node.
+import { createHash } from "node:crypto";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { attach, connect, HedgerowError, textOf } from "hedgerow/client";
+
+const [url, filling] = process.argv.slice(2);
+const cluster = connect(url);
+const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+let store;
+let endWork;
+
+function print(event, fields) {
+  console.log(JSON.stringify({ event, ...fields }));
+}
+
+function fieldsOf(error) {
+  if (!(error instanceof HedgerowError)) throw error;
+  return { code: error.code, message: error.message };
+}
+
+function* items(count, onEnd) {
+  try {
+    for (let i = 0; i < count; i++) yield `${i} ${filling.slice(i % 1000)}`;
+  } finally {
+    onEnd?.();
+  }
+}
+
+/** `after` is called with the number of items so far. */
+async function digestOf(received, after) {
+  const hash = createHash("sha256");
+  let count = 0;
+  for await (const item of received) {
+    hash.update(item).update("\n");
+    count++;
+    await after?.(count);
+  }
+  return { count, sha256: hash.digest("hex") };
+}
+
+async function* dataOf(...replyLists) {
+  for (const replies of replyLists) {
+    for await (const reply of replies) {
+      if ("error" in reply) throw reply.error;
+      yield reply.data;
+    }
+  }
+}
+
+async function onStream(messages, { metadata }) {
+  if (metadata.echo) return messages;
+  const slowDown = async (count) => {
+    if (count === 1) {
+      print("began");
+      await sleep(Number(metadata.stallMs));
+    }
+    if (count % 1000 === 0) await sleep(20);
+  };
+  print("handled", await digestOf(messages, slowDown).catch(fieldsOf));
+}
+
+function use(opened) {
+  store = opened;
+  return { handle: store.handle };
+}
+
+const METHODS = {
+  Open: (command) => cluster.spill(command.store).then(use),
+  Find: (command) => cluster.findSpill(command.store).then(use),
+  async Write({ count }) {
+    const writer = store.writer();
+    for (const item of items(count)) await writer.append(item);
+    await writer.close();
+  },
+  Read: ({ pauseAt }) =>
+    digestOf(store.reader(), async (count) => {
+      if (count !== pauseAt) return;
+      print("paused");
+      await lines.next();
+    }),
+  async Stats() {
+    const { localMemory, localDisk, remoteMemory, remoteDisk } = (await store.stats()).tiers;
+    const tiers = [localMemory, localDisk, remoteMemory, remoteDisk];
+    return { tiers: tiers.map(({ records }) => records) };
+  },
+  Close: () => store.close(),
+  async Stream({ count, metadata, readsLast }) {
+    let replies;
+    const sent = new Promise((resolve) => {
+      replies = cluster.streamToLeader(items(count, resolve), { metadata });
+    });
+    if (readsLast) await sent;
+    return await digestOf(replies);
+  },
+  StreamBroadcast: ({ count }) => digestOf(dataOf(cluster.streamBroadcast(items(count)))),
+  Broadcast: async () => digestOf(dataOf(await cluster.broadcast(""), cluster.broadcastStream(""))),
+  async BeginWork({ leaseMs }) {
+    const held = await cluster.lock("work", { leaseMs });
+    const sends = [];
+    let isWorking = true;
+    const working = (async () => {
+      while (isWorking) {
+        const start = Date.now();
+        const reply = await cluster.send("").then(textOf, (error) => fieldsOf(error).code);
+        sends.push({ ms: Date.now() - start, reply });
+        await sleep(100);
+      }
+    })();
+    endWork = async () => {
+      isWorking = false;
+      await working;
+      return { isHeld: !held.signal.aborted, sends };
+    };
+  },
+  EndWork: () => endWork(),
+  async Attach() {
+    await attach(url, { onStream, onSend: (_, { token }) => token });
+  },
+};
+
+for await (const line of lines) {
+  const command = JSON.parse(line);
+  print("returned", await METHODS[command.method](command).catch(fieldsOf));
+}

@@ -121,6 +121,16 @@ def test_a_handler_that_returns_early_ends_the_input(server: Node) -> None:
         assert closed.wait(LONG)
 
 
+def test_a_handler_that_closes_its_messages_can_still_reply(server: Node) -> None:
+    def on_stream(messages: hedgerow.Stream[bytes], _: object) -> Iterator[bytes]:
+        with messages:
+            first = next(messages)
+        yield first
+
+    with leading(server.url, on_stream=on_stream) as node:
+        assert list(node.stream_to_leader(["a", "b"])) == [b"a"]
+
+
 def test_an_error_of_the_input_reaches_the_reader_and_fails_the_handler(server: Node) -> None:
     def messages() -> Iterator[str]:
         yield "first"

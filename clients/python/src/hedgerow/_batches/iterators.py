@@ -19,7 +19,8 @@ class Stream(Generic[Item]):
     """An iterator over replies, messages or records, which arrive in the background.
 
     It ends without an error only after the last item. `close`, the end of its `with` block, or dropping the iterator
-    cancels the rest. A read that Ctrl-C interrupts while it waits loses nothing.
+    cancels the rest. A handler that closes its messages can still reply. A read that Ctrl-C interrupts while it waits
+    loses nothing.
     """
 
     def __init__(self, loop: LoopThread, inbox: Inbox[Item]) -> None:

@@ -66,6 +66,7 @@ class Channel(Generic[Item]):
         self._max_unread = _MAX_UNREAD_REPLIES if is_sender else _MAX_UNREAD_MESSAGES
         self._buffer = BatchBuffer(max_message_bytes)
         self._filled = Wakeup()
+        self._is_dropped = False
 
     def send_all_blocking(self, messages: Messages, loop: LoopThread) -> bool:
         """Returns False if the other side takes no more messages. It then closes a generator, as after an error."""
@@ -109,6 +110,7 @@ class Channel(Generic[Item]):
 
     def drop_input(self) -> None:
         """Ends a send that waits, and refuses later ones."""
+        self._is_dropped = True
         self._buffer.drop()
         self.inbox.changed.notify()
 
@@ -117,7 +119,7 @@ class Channel(Generic[Item]):
         buffer, sequence, is_last = self._buffer, 0, False
         while not is_last:
             await self._filled.until(lambda: len(buffer) or buffer.is_closed)
-            if self.inbox.stopped.is_aborted:  # the buffer was dropped, so an `end` would be false
+            if self._is_dropped:  # an `end` would make the cut input look complete
                 return False
             has_ended = buffer.is_closed
             batch, length = buffer.take()

@@ -262,6 +262,29 @@ def test_idle_writers_and_readers_keep_calling(
             until(lambda: proxy.methods_with(store.handle).count("SpillFind") > 1)
 
 
+def test_a_reader_keeps_calling_until_the_program_reaches_its_error(
+    proxy: RecordingProxy, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def lose_later_records(request: Request, forward: Forward) -> Response:
+        if request.method == "SpillFetch" and pb.SpillFetchRequest.from_binary(request.body).from_:
+            proxy.requests.clear()
+            has_failed.set()
+            return error_response(pb.ErrorDetail(code="data_lost"))
+        return forward()
+
+    has_failed = threading.Event()
+    monkeypatch.setattr("hedgerow._spill.remote_store._MAX_KEEP_ALIVE_INTERVAL", 0.05)
+    with connect(proxy.url) as cluster, cluster.spill(new_name(), expiry=LONG) as store:
+        with store.writer() as writer:
+            writer.append_all(LARGE)
+        proxy.on_call = lose_later_records
+        records = iter(store.reader())
+        assert has_failed.wait(LONG)
+        until(lambda: "SpillFind" in proxy.methods_with(store.handle))
+        with raises("data_lost"):
+            list(records)
+
+
 def test_a_dropped_writer_flushes_and_a_dropped_iterator_stops(node: Node, other: hedgerow.Cluster) -> None:
     with connect(node.url) as cluster, cluster.spill(new_name(), expiry=LONG) as store:
         store.writer().append_all(LARGE)

@@ -25,8 +25,12 @@ def start_fetching(store: RemoteStore, start: int, convert: Convert[Item]) -> In
         with store.closed.listening(lambda: inbox.abort(store.closed_error())):
             async with inbox.filling():
                 await store.flush_writers()
-                await _fetch_all(store, inbox, start, convert)
-                inbox.end()
+                try:
+                    await _fetch_all(store, inbox, start, convert)
+                except HedgerowError as error:  # the program may continue after it, as after `data_lost`
+                    inbox.end(error)
+                else:
+                    inbox.end()
                 await _keep_alive_until(store, inbox, lambda: inbox.batch_count == 0)
 
     return start_inbox(store.calls, fill)

@@ -45,7 +45,7 @@ def missing_topics_error(address: str, error: HedgerowError) -> HedgerowError | 
     return HedgerowError("not_supported", f"{address} has no topics, which need release 0.6.0: update the nodes")
 
 
-def missing_batches_error(method: str, error: HedgerowError) -> HedgerowError | None:
+def missing_transfers_error(method: str, error: HedgerowError) -> HedgerowError | None:
     """The same for the calls of spill stores and streams. A newer node names the flag that it lacks."""
     is_unknown_path = error.code == "forbidden" and "HedgerowService/SpillF" in error.message and method != "spill_free"
     if (error.code != "not_supported" or "--" in error.message) and not is_unknown_path:

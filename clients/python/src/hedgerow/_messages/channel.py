@@ -4,9 +4,9 @@ from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, 
 from typing import Generic
 
 from .._arguments import bytes_of
-from .._batches.batch_call import batch_call
 from .._batches.byte_batch import BatchBuffer, items_of, offsets_of
 from .._batches.inbox import Inbox, Item
+from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
@@ -185,7 +185,7 @@ class Channel(Generic[Item]):
     async def _call(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
         timeout = min(self._calls.timeout + _NODE_WAIT, MAX_DURATION)
         try:
-            return await batch_call(self._calls, method, request, timeout, _NODE_WAIT)
+            return await transfer_call(self._calls, method, request, timeout, _NODE_WAIT)
         except HedgerowError as error:
             raise _stream_error(error) from None
 

@@ -9,8 +9,8 @@ from itertools import chain, repeat
 from typing import Any, cast
 
 from .._arguments import Seconds, check_items, check_type, seconds_of, texts_of
-from .._batches.batch_call import batch_call
 from .._batches.inbox import Inbox, Item, start_inbox
+from .._batches.transfer_call import transfer_call
 from .._errors import ErrorCode, HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.loop_thread import LoopThread
@@ -106,7 +106,7 @@ async def _carry(
             async with inbox.filling():
                 if timeout is not None:
                     cleanup.callback(Timer(timeout, lambda: inbox.fail(_timeout_error(timeout))).cancel)
-                opened = await batch_call(calls, Service.open_stream, request)
+                opened = await transfer_call(calls, Service.open_stream, request)
                 id = opened.stream
                 channel = Channel(calls, id, opened.max_message_bytes, inbox, convert, is_sender=True)
                 cleanup.callback(channel.drop_input)
@@ -116,7 +116,7 @@ async def _carry(
     finally:
         if id:
             with suppress(HedgerowError):  # the node also frees a stream that has no calls
-                await batch_call(calls, Service.close_stream, pb.CloseStreamRequest(stream=id))
+                await transfer_call(calls, Service.close_stream, pb.CloseStreamRequest(stream=id))
 
 
 def _replies_of(part: pb.StreamPart) -> Iterator[Reply]:

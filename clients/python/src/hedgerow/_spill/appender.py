@@ -147,7 +147,7 @@ class Appender:
         length = self._batch_length if self._number else 0
         if length:
             request.records = self._batch
-        response = await self._store.transfer(Service.spill_append, request)
+        response = await self._store.move_records(Service.spill_append, request)
         self._number = self._number or response.writer
         if not self._number:
             raise invalid_response_error("no number for the writer")

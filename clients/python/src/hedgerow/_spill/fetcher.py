@@ -41,7 +41,7 @@ async def _fetch_all(store: RemoteStore, inbox: Inbox[Item], position: int, conv
     while end is None or position < end:
         await _keep_alive_until(store, inbox, lambda: inbox.batch_count <= 1)
         request = pb.SpillFetchRequest(handle=store.handle, from_=position, to=end)
-        response = await store.transfer(Service.spill_fetch, request)
+        response = await store.move_records(Service.spill_fetch, request)
         end = response.to if end is None else end
         records = response.records or pb.ByteBatch()
         batch, remaining = SpillBatch(position, records.values, offsets_of(records)), max(0, end - position)

@@ -6,8 +6,8 @@ from datetime import timedelta
 from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_text, check_type, seconds_of
-from .._batches.batch_call import batch_call
 from .._batches.byte_batch import invalid_response_error
+from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.fork import check_process
@@ -18,7 +18,7 @@ from .._transport.service import Request, Response, Service
 from .types import SpillLimits, SpillStats, Tier, TierStats
 
 _HANDLE_PREFIX = "hedgerow-spill:"
-_MIN_TRANSFER_TIMEOUT = 30
+_MIN_RECORDS_TIMEOUT = 30
 """Minimum seconds for a call with records. A node waits 10 s for a silent host."""
 _MAX_KEEP_ALIVE_INTERVAL = 10
 """Maximum seconds between two calls of an open writer or a running iteration."""
@@ -49,12 +49,12 @@ class RemoteStore:
             if flush in self.flushes:
                 await flush()
 
-    async def transfer(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
-        """Makes a call that carries records."""
-        return await batch_call(self.calls, method, request, max(_MIN_TRANSFER_TIMEOUT, self.calls.timeout))
+    async def move_records(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
+        """Makes a call that appends or fetches records, with its longer timeout."""
+        return await transfer_call(self.calls, method, request, max(_MIN_RECORDS_TIMEOUT, self.calls.timeout))
 
     async def find(self, timeout: Seconds | None = None) -> pb.SpillStatus:
-        response = await batch_call(self.calls, Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)
+        response = await transfer_call(self.calls, Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)
         if response.store is None:
             raise invalid_response_error("no spill store")
         return response.store
@@ -68,7 +68,7 @@ class RemoteStore:
         check_process()
         self.closed.abort(self.closed_error())
         if not self.is_freed:
-            await batch_call(self.calls, Service.spill_free, pb.SpillFreeRequest(handle=self.handle))
+            await transfer_call(self.calls, Service.spill_free, pb.SpillFreeRequest(handle=self.handle))
             self.is_freed = True
 
 
@@ -89,13 +89,13 @@ async def open_store(
     limits = pb.SpillLimits(memory_bytes=memory_bytes, disk_bytes=disk_bytes)
     if expiry is not None:
         limits.expiry = Duration.from_timedelta(timedelta(0, seconds_of("expiry", expiry, _MIN_EXPIRY, _MAX_EXPIRY)))
-    response = await batch_call(calls, Service.spill_open, pb.SpillOpenRequest(name=name, limits=limits), timeout)
+    response = await transfer_call(calls, Service.spill_open, pb.SpillOpenRequest(name=name, limits=limits), timeout)
     return RemoteStore(calls, response.store)
 
 
 async def find_store(calls: Calls, name_or_handle: str, timeout: Seconds | None) -> RemoteStore:
     check_text(name_or_handle=name_or_handle)
-    response = await batch_call(calls, Service.spill_find, pb.SpillFindRequest(store=name_or_handle), timeout)
+    response = await transfer_call(calls, Service.spill_find, pb.SpillFindRequest(store=name_or_handle), timeout)
     return RemoteStore(calls, response.store)
 
 

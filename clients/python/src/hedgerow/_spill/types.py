@@ -8,7 +8,7 @@ from typing import Literal
 from .._batches.byte_batch import items_of
 
 Tier = Literal["local_memory", "local_disk", "remote_memory", "remote_disk"]
-"""The places of records, in the order in which they are filled. Local is the node that has created the store."""
+"""The four tiers, in the order in which they are filled. Local is the node that has created the store."""
 
 
 @dataclass(frozen=True, slots=True)

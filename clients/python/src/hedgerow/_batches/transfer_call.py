@@ -4,13 +4,13 @@ from collections.abc import Awaitable
 
 from .._arguments import Seconds
 from .._errors import HedgerowError
-from .._older import missing_batches_error
+from .._older import missing_transfers_error
 from .._transport.calls import Calls
 from .._transport.connection import Method
 from .._transport.service import Request, Response
 
 
-async def batch_call(
+async def transfer_call(
     calls: Calls,
     method: Method[Request, Awaitable[Response]],
     request: Request,
@@ -21,6 +21,6 @@ async def batch_call(
     try:
         return await calls.call(method, request, "read", timeout, wait)
     except HedgerowError as error:
-        if missing := missing_batches_error(method.__name__, error):
+        if missing := missing_transfers_error(method.__name__, error):
             raise missing from None
         raise

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 
 	"hedgerow"
@@ -64,7 +65,8 @@ func ExampleClient_StreamBroadcast() {
 		log.Panic(err)
 	}
 	defer stream.Close()
-	if err := errors.Join(stream.Send([]byte("user-1")), stream.Send([]byte("user-2")), stream.CloseSend()); err != nil {
+	err = errors.Join(stream.Send([]byte("user-1")), stream.Send([]byte("user-2")), stream.CloseSend())
+	if err != nil && !errors.Is(err, io.EOF) { // after io.EOF the replies have the result
 		log.Panic(err)
 	}
 	for reply, err := range stream.Replies() {

@@ -18,7 +18,7 @@ type SpillStats struct {
 	MemoryUsed, DiskUsed int64
 	// The store's limits, including defaults.
 	Limits SpillLimits
-	// Number of writes and reads that are in progress at the node.
+	// Number of the writers and reads that are in progress at the store's node.
 	References int
 }
 

@@ -3,6 +3,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,10 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer node.Close()
+	return sendAndRead(ctx, node)
+}
 
+func sendAndRead(ctx context.Context, node *hedgerow.AttachedNode) error {
 	stream, err := node.StreamToLeader(ctx)
 	if err != nil {
 		return err
@@ -45,10 +49,7 @@ func run(ctx context.Context) error {
 
 func shout(_ context.Context, stream *hedgerow.IncomingStream) error { // on the leader
 	for message, err := range stream.Messages() {
-		if err != nil {
-			return err
-		}
-		if err := stream.Send(bytes.ToUpper(message)); err != nil {
+		if err := cmp.Or(err, stream.Send(bytes.ToUpper(message))); err != nil { // after a failed read, Send fails too
 			return err
 		}
 	}

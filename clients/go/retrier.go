@@ -101,7 +101,7 @@ func (r *retrier) isTooLate(pause, remaining time.Duration) bool {
 	if r.last.Code == ErrTimeout && remaining < minRetryTime {
 		return true
 	}
-	neededForAttempt := min(remaining/2, minAttemptTime)
+	neededForAttempt := min(remaining/2, minAttemptTime-r.margin) // remaining lacks the margin, which is part of an attempt
 	return pause >= remaining-neededForAttempt
 }
 

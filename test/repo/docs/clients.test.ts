@@ -52,7 +52,10 @@ function declaredCalls(files: string, pattern: RegExp): string[] {
 }
 
 test("the tables of calls list exactly the calls of each client", () => {
-  const typescript = declaredCalls("src/api/cluster.ts", /(?<=^ {2})[a-z]\w*(?=[(<])/gm);
+  const typescript = declaredCalls(
+    "src/api/{cluster,connected-client}.ts",
+    /(?<=^ {2})[a-z]\w*(?=[(<])/gm,
+  );
   const python = declaredCalls(
     "clients/python/src/hedgerow/_async_cluster.py",
     /(?<=^ {4}(async )?def )[a-z]\w*/gm,

@@ -18,6 +18,7 @@ import { DEFAULT_STREAM_LIMITS } from "../peers/link/limits.ts";
 import type { Link } from "../peers/link/link.ts";
 import { openLoopback } from "../peers/link/loopback.ts";
 import { onAbort } from "../runtime/abort.ts";
+import { holdInput } from "../runtime/hold-input.ts";
 import { Operation } from "../runtime/operation.ts";
 import type {
   BroadcastReply,
@@ -126,7 +127,12 @@ export class Streams {
     const { runtime, shutdown } = this.options;
     const opening = this.#openingOf(options);
     const lifetime = new Operation(runtime.clock, "streamToLeader", options, Infinity, shutdown);
-    const opened = this.#openAtLeader({ lifetime, opening, input, onEnd });
+    const releaseInput = holdInput(input);
+    const end: OnStreamEnd = (error) => {
+      releaseInput();
+      onEnd(error);
+    };
+    const opened = this.#openAtLeader({ lifetime, opening, input, onEnd: end });
     return new DeferredReplies(opened, () => lifetime.abandon());
   }
 
@@ -139,6 +145,7 @@ export class Streams {
     const { clock } = runtime;
     const opening = this.#openingOf(options);
     const lifetime = new Operation(clock, "streamBroadcast", options, Infinity, shutdown);
+    const releaseInput = holdInput(input);
     return broadcastStream({
       lifetime,
       clock,
@@ -151,7 +158,10 @@ export class Streams {
           return this.#open(to, BROADCAST_STREAM, opening, branch, rest);
         });
       },
-      onEnd: () => onEnd?.(null),
+      onEnd: () => {
+        releaseInput();
+        onEnd?.(null);
+      },
     });
   }
 

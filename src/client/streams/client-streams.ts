@@ -10,6 +10,7 @@ import type { HedgerowError } from "../../errors.ts";
 import type { OpenStreamRequestSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { onAbort } from "../../runtime/abort.ts";
+import { holdInput } from "../../runtime/hold-input.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { ItemBatch } from "../items/item-iterator.ts";
@@ -39,7 +40,10 @@ export class ClientStreams {
     options: StreamBroadcastOptions = {},
   ): AsyncIterableIterator<BroadcastReply> {
     const { metadata, skipSelf = false, onlySendTo } = options;
-    if (onlySendTo?.length === 0) return noReplies(); // in a request it would mean all members
+    if (onlySendTo?.length === 0) {
+      holdInput(input)();
+      return noReplies(); // in a request the empty list would mean all members
+    }
     const members = { skipSelf, onlySendTo: [...(onlySendTo ?? [])] };
     const opening = { metadata: { ...metadata }, members };
     return this.#open("streamBroadcast", opening, input, options).read(repliesOf);
@@ -54,6 +58,7 @@ export class ClientStreams {
     const side = new StreamSide(this.calls, "sender", what);
     const lifetime = new Operation(this.calls.clock, what, options, Infinity, this.#closing.signal);
     onAbort(side.signal, () => lifetime[Symbol.dispose]());
+    onAbort(side.signal, holdInput(input));
     this.#send(side, lifetime, opening, input).catch((error: unknown) => side.fail(error));
     return side;
   }

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { PassThrough } from "node:stream";
 import type { StreamInput, StreamOptions } from "../../../../src/api/messages.ts";
 import { ClientStreams } from "../../../../src/client/streams/client-streams.ts";
 import { CallGate } from "../../../../src/concurrency/call-gate.ts";
@@ -202,4 +203,26 @@ test("a member's failure is its last reply, and an empty list of members makes n
     { node: "x", error: { code: "handler_failed" } },
     { node: "y", data: Uint8Array.of(98) },
   ]);
+});
+
+test("the error of a Node.js stream that fails during the opening reaches the reader", async () => {
+  const { calls, streams } = scriptedStreams();
+  const input = new PassThrough();
+  const replies = streams.toLeader(input);
+  await settled(input.destroy(new Error("no such file")));
+  await calls.last("openStream").respond(OPENED);
+  await expect(replies.next()).rejects.toThrow("no such file");
+});
+
+test("a stream that does not open destroys its input, unless that is a server's request", async () => {
+  const { calls, streams } = scriptedStreams();
+  const request = Object.assign(new PassThrough(), { method: "POST" });
+  const inputs = [new PassThrough(), request];
+  for (const input of inputs) {
+    streams.toAll(input);
+    await calls.last("openStream").fail("forbidden");
+  }
+  const unused = new PassThrough();
+  streams.toAll(unused, { onlySendTo: [] });
+  expect([...inputs, unused].map(({ destroyed }) => destroyed)).toEqual([true, false, true]);
 });

@@ -2,11 +2,12 @@
 
 import asyncio
 import itertools
+import subprocess
 import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
@@ -319,6 +320,53 @@ print(next(replies))
     with leading(server.url, on_stream=(listener := Listener())), program(sys.executable, source, server.url) as child:
         assert child.end() == (0, "b'a'\n")
         assert listener.ends.get(timeout=LONG) == "failed"
+
+
+def test_a_program_exits_normally_while_the_input_waits_for_stdin(server: Node) -> None:
+    source = """
+import hedgerow, sys
+with hedgerow.connect(sys.argv[1], timeout=120) as cluster:
+    print(list(cluster.stream_to_leader(sys.stdin.buffer)))
+"""
+    command, pipe = [sys.executable, "-Ic", source, server.url], subprocess.PIPE
+    with (
+        leading(server.url, on_stream=lambda messages, _: [next(messages)]),
+        subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, bufsize=0) as child,
+    ):
+        assert child.stdin
+        assert child.stdout
+        child.stdin.write(b"a\n")
+        assert (child.wait(LONG), child.stdout.read()) == (0, b"[b'a\\n']\n")
+
+
+def test_a_read_that_is_canceled_before_the_first_reply_logs_no_warning(
+    server: Node, caplog: pytest.LogCaptureFixture
+) -> None:
+    async def main() -> None:
+        started, left = asyncio.Event(), asyncio.Event()
+
+        async def messages() -> AsyncIterator[bytes]:
+            try:
+                started.set()
+                await asyncio.Event().wait()
+                yield b"never"
+            finally:
+                left.set()
+
+        async def read(cluster: hedgerow.AsyncCluster) -> None:
+            with suppress(asyncio.CancelledError):
+                async for _ in cluster.stream_to_leader(messages()):
+                    pass
+
+        async with hedgerow.connect_async(server.url, timeout=LONG) as cluster, asyncio.timeout(LONG):
+            reading = asyncio.create_task(read(cluster))
+            await started.wait()
+            reading.cancel()
+            await left.wait()
+
+    with leading(server.url, on_stream=upper):
+        asyncio.run(main())
+    assert caplog.text == ""
 
 
 def test_asyncio_streams_in_both_directions(server: Node) -> None:

@@ -37,6 +37,8 @@ class Inbox(Generic[Item]):
         """Set when no more items are wanted."""
         self.taken = 0
         """Number of the items that the program has taken."""
+        self.was_awaited = False
+        """Whether the program has ever waited for an item."""
         self.has_ended = False
         self.error: BaseException | None = None
         """Follows the last item."""
@@ -79,6 +81,7 @@ class Inbox(Generic[Item]):
 
     async def wait_for_items(self) -> None:
         """Also returns at the end."""
+        self.was_awaited = True
         self.changed.notify()  # a KeyboardInterrupt may have cut `take` short
         await self.changed.until(lambda: self._batches or self.has_ended)
 

@@ -104,7 +104,7 @@ def _cancel(inbox: Inbox[Any]) -> None:
 
 def _cancel_when_dropped(stream: object, inbox: Inbox[Any], sender: str | None) -> None:
     def on_dropped() -> None:
-        if sender is not None and not inbox.taken and not inbox.has_ended:
+        if sender is not None and not (inbox.taken or inbox.was_awaited or inbox.has_ended):
             logger.warning("the result of %s() was dropped unread, which cancels the call: iterate over it", sender)
         _cancel(inbox)
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -47,6 +48,9 @@ def thread_feeder(messages: Messages, loop: LoopThread, start_work: Callable[[Ca
     context = contextvars.copy_context()
 
     def feed(channel: Channel[Any]) -> None:
+        # At its exit, Python closes a `sys.stdin` that has no other reference. It aborts if this thread is then
+        # waiting in `sys.stdin.buffer`, and holds that buffer's lock.
+        _stdin = sys.stdin
         try:
             context.run(channel.send_all_blocking, messages, loop)
         except BaseException as error:

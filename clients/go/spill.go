@@ -116,10 +116,14 @@ func (s *SpillStore) Handle() string { return s.handle }
 // MaxRecordBytes returns the maximum size of a record: 4 KiB to 8 MiB, depending on the store's limits.
 func (s *SpillStore) MaxRecordBytes() int { return s.maxRecordBytes }
 
-// Stats returns the store's size, tiers, losses and limits. It first flushes the open writers of this SpillStore.
+// Stats returns the store's size, tiers, losses and limits. It first flushes the open writers of this SpillStore,
+// and continues if that fails.
 func (s *SpillStore) Stats(ctx context.Context) (SpillStats, error) {
-	if err := s.prepareRead(ctx); err != nil {
-		return SpillStats{}, err
+	for writer := range s.writers.Range {
+		_ = writer.(*SpillWriter).flush(ctx) // the writer keeps its records, and its next call tries again
+	}
+	if s.isClosed.Load() {
+		return SpillStats{}, s.closedError()
 	}
 	response, err := s.find(ctx)
 	return spillStatsOf(response.GetStore()), err
@@ -151,7 +155,10 @@ func (s *SpillStore) prepareRead(ctx context.Context) error {
 	for each := range s.writers.Range {
 		writer := each.(*SpillWriter)
 		if err := writer.flush(ctx); err != nil && !s.isClosed.Load() {
-			return err
+			if ctx.Err() != nil {
+				return err
+			}
+			return writer.blockedReadError(asError(err))
 		}
 	}
 	if s.isClosed.Load() {

@@ -121,10 +121,16 @@ func TestCloseOfAWriterWithoutSpaceCountsTheMissingRecords(t *testing.T) {
 		expect(t, writer.Append(make([]byte, 1000)), nil)
 	}
 	expectError(t, writer.Flush(), hedgerow.ErrNoSpace, "")
-	expectError(t, errOf(store.Stats(ctx)), hedgerow.ErrNoSpace, "")
+	stored := must(store.Stats(ctx)).Records
 	expectError(t, writer.Close(), hedgerow.ErrNoSpace, "900 records may be missing")
 	expectError(t, writer.Append(nil), hedgerow.ErrNotFound, "is closed")
-	expect(t, must(store.Stats(ctx)).Records < 900, true)
+	expect(t, stored > 0 && stored < 900, true)
+	var read int64
+	for _, err := range store.Records(ctx) {
+		expect(t, err, nil)
+		read++
+	}
+	expect(t, read, stored)
 }
 
 func TestClosedStoreIsNotFoundAlsoWhenItsNameIsUsedAgain(t *testing.T) {

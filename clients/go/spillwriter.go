@@ -124,8 +124,28 @@ func (w *SpillWriter) close() error {
 		return nil
 	}
 	failure := *asError(err)
-	failure.Message = fmt.Sprintf("%d records may be missing in spill store %q: %s", missing, w.store.name, failure.Message)
+	failure.Message = fmt.Sprintf("%s may be missing in spill store %q: %s", recordsText(missing), w.store.name, failure.Message)
 	return &failure
+}
+
+// blockedReadError adds the fix to the failure of the flush before a read.
+func (w *SpillWriter) blockedReadError(cause *Error) *Error {
+	if cause.Code == ErrNotFound || cause.Code == ErrStopped || cause.Code == ErrCanceled {
+		return cause // closing the writer would not help
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	failure := *cause
+	failure.Message = fmt.Sprintf("a read of spill store %q cannot flush an open writer (%s): close the writer, which drops its %s, and then read",
+		w.store.name, cause.Message, recordsText(w.sealed.count()+w.filling.count()))
+	return &failure
+}
+
+func recordsText(count uint64) string {
+	if count == 1 {
+		return "1 record"
+	}
+	return fmt.Sprintf("%d records", count)
 }
 
 // discard ends the writer of a closed store.

@@ -30,7 +30,7 @@ export interface ClientSpillStore extends AsyncDisposable {
    */
   reader(options?: SpillReadOptions): SpillReader;
   /**
-   * Flushes the open writers of this object, and returns the store's size, tiers, losses and limits.
+   * Flushes the open writers of this object, and returns the store's size, tiers, losses and limits, even if a flush fails.
    *
    * @example
    * const { records, bytes } = await clientStore.stats();

@@ -198,9 +198,10 @@ def test_after_an_error_the_writer_keeps_its_records(store: hedgerow.SpillStore,
     proxy.on_call = refuse_records
     with store.writer() as writer:
         writer.append_all(LARGE[:4])
-        for call in lambda: writer.append(LARGE[4]), writer.flush, store.stats, lambda: list(store.reader()):
+        for call in lambda: writer.append(LARGE[4]), writer.flush, lambda: list(store.reader()):
             with raises("no_space"):
                 call()
+        assert store.stats().records == 0
         proxy.on_call = forward_all
         writer.append_all(LARGE[4:])
     assert list(store.reader()) == LARGE

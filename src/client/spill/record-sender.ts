@@ -142,10 +142,14 @@ export class RecordSender {
   }
 
   #missingRecordsError(cause: HedgerowError): HedgerowError {
-    const problem = `the writer is closed, and its last ${this.unsent} records may be missing`;
+    const problem = `the writer is closed, and its last ${recordsText(this.unsent)} may be missing`;
     const message = `spill store ${this.store.name}: ${problem}: ${cause.message}`;
     return new HedgerowError(cause.code, message, { cause, lost: cause.lost });
   }
+}
+
+export function recordsText(count: number): string {
+  return count === 1 ? "1 record" : `${count} records`;
 }
 
 function writerOf({ writer }: { readonly writer: bigint }): bigint {

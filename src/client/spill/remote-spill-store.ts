@@ -52,7 +52,7 @@ export class RemoteSpillStore implements ClientSpillStore {
   reader(options?: SpillReadOptions): SpillReader {
     this.#closed.signal.throwIfAborted();
     checkReadOptions(options);
-    const flushWriters = () => this.#parts.writers.flush(this.#access);
+    const flushWriters = () => this.#parts.writers.flushForRead(this.#access);
     return new RemoteSpillReader(this.#access, { ...options }, flushWriters);
   }
 
@@ -68,7 +68,7 @@ export class RemoteSpillStore implements ClientSpillStore {
         this.#access.closed,
       );
       operation.check();
-      await operation.race(writers.flush(this.#access));
+      await operation.race(writers.tryFlush(this.#access));
       const timeoutMs = options?.timeoutMs === undefined ? undefined : operation.remainingMs();
       const call = callOf({ timeoutMs, signal: options?.signal });
       const { store } = await calls.call("spillFind", { store: this.handle }, call);
@@ -80,7 +80,7 @@ export class RemoteSpillStore implements ClientSpillStore {
     const { calls, writers, inFlight } = this.#parts;
     const reason = new HedgerowError(
       "not_found",
-      `spill store ${this.name} was closed: open it again`,
+      `spill store ${this.name} was closed: create it again`,
     );
     this.#closed.abort(reason);
     writers.drop(this.#access, reason);

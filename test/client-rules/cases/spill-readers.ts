@@ -51,6 +51,16 @@ export const SPILL_READERS: readonly Case[] = [
     ],
   },
   {
+    name: "an iteration of a full store says to close the writer, and then reads the stored records",
+    steps: [
+      [...writing(), append("a"), { call: "flush" }, appended(0, "a"), { returns: null }],
+      [append("b c"), READ, appended(1, "b c", { error: "no_space" })],
+      { fails: "no_space", saying: "close the writer, which drops its 2 records, and then read" },
+      [{ call: "closeWriter" }, appended(1, "b c", { error: "no_space" }), { fails: "no_space" }],
+      [READ, fetched(0, null, records("a", 1)), { yields: "a" }, { returns: null }],
+    ],
+  },
+  {
     name: "a slow iteration fetches one response ahead, and keeps the store alive",
     steps: [
       [...opened({ limits: { expiry: "6s" } }), { ...READ, pausesMs: [0, 5_000] }],

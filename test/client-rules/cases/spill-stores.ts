@@ -90,10 +90,12 @@ export const SPILL_STORES: readonly Case[] = [
     ],
   },
   {
-    name: "stats first flushes the open writer, and fails if that fails",
+    name: "stats first flushes the open writer, and continues if that fails",
     steps: [
       [...writing(), append("a")],
-      [{ call: "stats" }, appended(0, "a", { error: "no_space" }), { fails: "no_space" }],
+      [{ call: "stats" }, appended(0, "a", { error: "no_space" })],
+      [{ ...FIND, respond: storeWith() }, { returns: 0 }],
+      [{ call: "flush" }, appended(0, "a", { error: "no_space" }), { fails: "no_space" }],
       [{ call: "stats" }, appended(0, "a")],
       [{ ...FIND, respond: storeWith({ records: "1" }) }, { returns: 1 }],
     ],

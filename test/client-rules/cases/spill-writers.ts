@@ -151,12 +151,20 @@ export const SPILL_WRITERS: readonly Case[] = [
     ],
   },
   {
+    name: "if the client's close cannot flush a writer, the writer's own close fails too",
+    steps: [
+      [...writing(), append("a"), { call: "close" }, appended(0, "a", NO_SPACE), RETURNS],
+      [{ call: "closeWriter" }, { fails: "no_space", saying: "1 record may be missing" }],
+    ],
+  },
+  {
     name: "the client's close waits 2 s for a writer, and then warns of its records",
     steps: [
       [...writing(), append("a")],
       { whenever: "SpillAppend", with: appended(0, "a").with, respond: "nothing" },
       [{ call: "close" }, { returns: null, afterMs: { min: 2_000, max: 2_250 } }],
       { call: "logLines", returns: 1 },
+      [{ call: "closeWriter" }, { fails: "stopped", saying: "1 record may be missing" }],
     ],
   },
 ];

@@ -134,13 +134,18 @@ test("slow work between appends gives the event loop a turn, and a program may i
   await turn;
 });
 
-test("stats and an iteration first flush the store's writers, and fail if that fails", async () => {
+test("stats and an iteration first flush the store's writers, and only the iteration fails if that fails", async () => {
   const { store, writer, calls, lastCall } = await openWriter();
   void writer.append("a");
-  const failing = lookedAtLater([store.stats(), store.reader().batches().next()]);
+  const [unflushed, read] = lookedAtLater([
+    store.stats(),
+    store.reader().batches().next(),
+  ] as const);
   await lastCall().fail("no_space");
-  for (const call of failing) await expectCode(call, "no_space");
-  expect([...calls.all("spillFind"), ...calls.all("spillFetch")]).toEqual([]);
+  await expectCode(read, "no_space");
+  expect(calls.all("spillFetch")).toEqual([]);
+  await calls.last("spillFind").respond({ store: STATUS });
+  expect(await unflushed).toMatchObject({ records: 0 });
   const stats = store.stats();
   await lastCall().respond();
   await calls.last("spillFind").respond({ store: { ...STATUS, records: 1n } });

@@ -48,7 +48,7 @@ class Appender:
         self._close_callers = 0
         self._keeping_alive = store.calls.start_task(self._keep_alive())
         self._keeping_alive.add_done_callback(self._warn_if_stranded)
-        store.flushes[self.flush] = None
+        store.flushes[self.flush_for_read] = None
         store.closed.add_listener(self._end)
         store.calls.closing.add_listener(self._start_close)
 
@@ -73,6 +73,19 @@ class Appender:
     async def flush_open(self) -> None:
         self._check_open()
         await self.flush()
+
+    async def flush_for_read(self) -> None:
+        """Its error says how to read without this writer's records."""
+        try:
+            await self.flush()
+        except HedgerowError as cause:
+            if cause.code in ("not_found", "stopped", "canceled"):  # closing the writer would not help
+                raise
+            problem = f"a read of the spill store {self._store.name!r} cannot flush an open writer ({cause.message})"
+            fix = f"close the writer, which drops its {_records_text(self._unstored)}, and then read"
+            error = HedgerowError(cause.code, f"{problem}: {fix}")
+            error.lost = cause.lost
+            raise error from None
 
     async def flush(self) -> None:
         """Stores the records that were appended until now."""
@@ -189,7 +202,7 @@ class Appender:
     def _on_closed(self, closing: asyncio.Task[None]) -> None:
         if self._unstored:
             cause = closed_error() if closing.cancelled() or self._failure is None else self._failure
-            problem = f"{self._unstored} records may be missing in the spill store {self._store.name!r}"
+            problem = f"{_records_text(self._unstored)} may be missing in the spill store {self._store.name!r}"
             self._close_error = HedgerowError(cause.code, f"{problem}, since {cause.message}")
             self._close_error.lost = cause.lost
             if not self._close_callers or closing.cancelled():
@@ -200,8 +213,12 @@ class Appender:
         self._has_ended = True
         self.buffer.drop()
         self._batch, self._batch_length = pb.ByteBatch(), 0
-        self._store.flushes.pop(self.flush, None)
+        self._store.flushes.pop(self.flush_for_read, None)
         self._store.closed.remove_listener(self._end)
         self._store.calls.closing.remove_listener(self._start_close)
         self._keeping_alive.cancel()
         self._sending.cancel()
+
+
+def _records_text(count: int) -> str:
+    return "1 record" if count == 1 else f"{count} records"

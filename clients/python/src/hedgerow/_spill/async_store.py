@@ -64,7 +64,7 @@ class AsyncSpillStore:
         return AsyncSpillReader(self._store, start)
 
     async def stats(self, *, timeout: Seconds | None = None) -> SpillStats:
-        """Flushes this object's open writers, and returns the store's size, tiers, losses and limits.
+        """Tries to flush this object's open writers, and returns the store's size, tiers, losses and limits.
 
         Example:
             print((await store.stats()).records)
@@ -167,7 +167,8 @@ class AsyncSpillReader:
         """Yields each batch with one Binary column, `record`, without a copy. Needs the extra `hedgerow[arrow]`.
 
         Example:
-            table = pyarrow.Table.from_batches([batch async for batch in store.reader().arrow_batches()])
+            schema = pyarrow.schema([pyarrow.field("record", pyarrow.binary(), nullable=False)])
+            table = pyarrow.Table.from_batches([batch async for batch in store.reader().arrow_batches()], schema)
         """
         from .arrow import arrow_batch
 

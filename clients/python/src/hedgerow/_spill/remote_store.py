@@ -1,6 +1,7 @@
 """The calls of one spill store, which both forms of the client share."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import nullcontext, suppress
 from datetime import timedelta
 
 from protobuf.wkt import Duration
@@ -36,18 +37,20 @@ class RemoteStore:
         expiry = _limits_of(status).expiry.total_seconds()
         self.keep_alive_interval = min(_MAX_KEEP_ALIVE_INTERVAL, expiry / 3) or _MAX_KEEP_ALIVE_INTERVAL
         self.flushes: dict[Callable[[], Awaitable[None]], None] = {}
-        """The `flush` of each open writer, oldest first."""
+        """The `flush_for_read` of each open writer, oldest first."""
         self.closed = Signal()
         self.is_freed = False
 
     def closed_error(self) -> HedgerowError:
         return HedgerowError("not_found", f"the spill store {self.name!r} is closed: open a new one with spill()")
 
-    async def flush_writers(self) -> None:
-        self.closed.raise_if_set()
+    async def flush_writers(self, *, may_fail: bool = False) -> None:
+        """A writer that fails keeps its records, and its next call tries again."""
         for flush in list(self.flushes):
             if flush in self.flushes:
-                await flush()
+                with suppress(HedgerowError) if may_fail else nullcontext():
+                    await flush()
+        self.closed.raise_if_set()
 
     async def move_records(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
         """Makes a call that appends or fetches records, with its longer timeout."""
@@ -61,7 +64,7 @@ class RemoteStore:
 
     async def stats(self, timeout: Seconds | None) -> SpillStats:
         timeout = self.calls.timeout_of(timeout)
-        await self.flush_writers()
+        await self.flush_writers(may_fail=True)
         return _stats_of(await self.find(timeout))
 
     async def close(self) -> None:

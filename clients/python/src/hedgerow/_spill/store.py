@@ -72,7 +72,7 @@ class SpillStore:
         return SpillReader(self._loop, self._store, start)
 
     def stats(self, *, timeout: Seconds | None = None) -> SpillStats:
-        """Flushes this object's open writers, and returns the store's size, tiers, losses and limits.
+        """Tries to flush this object's open writers, and returns the store's size, tiers, losses and limits.
 
         Example:
             print(store.stats().tiers["local_disk"].records)
@@ -182,7 +182,8 @@ class SpillReader:
         """Yields each batch with one Binary column, `record`, without a copy. Needs the extra `hedgerow[arrow]`.
 
         Example:
-            table = pyarrow.Table.from_batches(store.reader().arrow_batches())
+            schema = pyarrow.schema([pyarrow.field("record", pyarrow.binary(), nullable=False)])
+            table = pyarrow.Table.from_batches(store.reader().arrow_batches(), schema)
         """
         from .arrow import arrow_batch
 

@@ -114,3 +114,24 @@ test("at a node of 0.6.0, spill stores, streams and their handlers are not_suppo
   const replies = await Array.fromAsync(node.broadcastStream("a"));
   expect(replies).toMatchObject([{ error: { code: "outcome_unknown", message: "no paper" } }]);
 });
+
+test("on Node, a program that ends with an open writer flushes it, or else warns", async () => {
+  const { url } = await serveAlone();
+  const program = join(await testFolder(), "program.mjs");
+  await Bun.write(
+    program,
+    `import { connect } from ${JSON.stringify(CLIENT)};
+    const [url, ending] = process.argv.slice(2);
+    const limits = ending === "full" ? { memoryBytes: 200_000, diskBytes: 0 } : {};
+    const store = await connect(url, { timeoutMs: 60_000 }).spill(ending, { ...limits, expiryMs: 600_000 });
+    globalThis.writer = store.writer();
+    await writer.appendAll(Array(900).fill("x".repeat(1000)));
+    if (ending === "exit") process.exit();`,
+  );
+  const run = async (ending: string) =>
+    (await Bun.$`node ${program} ${url} ${ending}`.quiet()).stderr.toString();
+  expect(await run("normal")).toBe("");
+  await using client = connect(url, { timeoutMs: 60_000 });
+  expect((await (await client.findSpill("normal")).stats()).records).toBe(900);
+  for (const ending of ["full", "exit"]) expect(await run(ending)).toContain("may be missing");
+});

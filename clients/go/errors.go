@@ -169,7 +169,11 @@ func contextError(ctx context.Context, what string, last *Error) *Error {
 		return closedError()
 	}
 	if ctx.Err() == context.Canceled {
-		return newError(ErrCanceled, errors.Join(ctx.Err(), cause), "%s: %v", what, cause)
+		reason := cause.Error()
+		if own := new(Error); errors.As(cause, &own) && own.Error() == reason {
+			reason = own.Message // without a second prefix and code
+		}
+		return newError(ErrCanceled, errors.Join(ctx.Err(), cause), "%s: %s", what, reason)
 	}
 	if last == nil {
 		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline: allow more time", what)

@@ -38,7 +38,8 @@ func streamOptionsOf(options []StreamOption) (all streamOptions) {
 // A sender may also send all messages before it reads, as long as the replies have at most 16 MiB. Beyond that a Send that
 // waits fails the stream with [ErrTooLarge]: after 2 seconds, or after 30 seconds without a Recv if there was one before.
 //
-// A stream has no timeout but that of its context. If it breaks, as when a node dies, the error is [ErrOutcomeUnknown].
+// A stream has no timeout but that of its context. If it breaks, as when a node or the handler's process dies, the error is
+// [ErrOutcomeUnknown], or [ErrNotLeader] if the leader has changed. After both, messages may have taken effect.
 type Stream[R any] struct {
 	side    *streamSide
 	replyOf func(Reply) R

@@ -48,6 +48,14 @@ func (n *scriptedNode) appends() (all []string) {
 	return all
 }
 
+func TestCanceledCallHasOnePrefixAndOneCode(t *testing.T) {
+	simulateSpill(t, func(t *testing.T, _ *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		cancel(&hedgerow.Error{Code: hedgerow.ErrCanceled, Message: "the sender no longer waits"})
+		expect(t, store.Writer(ctx).Flush().Error(), "hedgerow: Writer: the sender no longer waits (canceled)")
+	})
+}
+
 func TestFailedBatchIsReportedOnceAndThenSentAgainUnchanged(t *testing.T) {
 	simulateSpill(t, func(t *testing.T, node *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
 		writer := store.Writer(t.Context())

@@ -34,9 +34,9 @@ export class StreamRelay {
    * Resolves when a process can take a stream to the leader. Await it before the stream is accepted: until then its
    * sender retries after `not_leader`. Also throws `no_handler` and `unavailable`.
    */
-  async waitForProcess(signal: AbortSignal): Promise<ListedGrant> {
+  async waitForProcess(signal: AbortSignal, senderWaitsMs = Infinity): Promise<ListedGrant> {
     const { node, runtime, waiters } = this.parts;
-    const timeoutMs = leaderCallTimeoutMs(node.config.leaseMs);
+    const timeoutMs = Math.min(senderWaitsMs, leaderCallTimeoutMs(node.config.leaseMs));
     const until = runtime.clock.now() + MAX_WAIT_SHARE * timeoutMs;
     for (;;) {
       signal.throwIfAborted();
@@ -178,7 +178,9 @@ export class StreamRelay {
   #lostGrantError({ attachment }: ListedGrant, delivery: StreamDelivery): HedgerowError {
     if (attachment.detachedAt === null && attachment.seemsDead) return delivery.lostProcessError();
     const process = `the attached process on ${this.parts.node.config.address}`;
-    return notLeaderError(`streamToLeader: ${process} does not lead any more`);
+    return notLeaderError(
+      `streamToLeader: ${process} does not lead any more: check which messages took effect`,
+    );
   }
 }
 

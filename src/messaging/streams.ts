@@ -48,8 +48,12 @@ export function checkMetadata(metadata: Readonly<Record<string, string>>): void 
 }
 
 export interface StreamsOptions extends MessagingOptions {
-  /** Resolves when `onStream` can take a stream. Its error refuses the stream, which the sender may then retry. */
-  readonly beforeStream?: ((signal: AbortSignal) => Promise<unknown> | undefined) | undefined;
+  /**
+   * Resolves when `onStream` can take a stream. Its error refuses the stream, which the sender may then retry. The sender
+   * waits for `timeoutMs`, which an older release does not tell.
+   */
+  readonly beforeStream?:
+    ((signal: AbortSignal, timeoutMs?: number) => Promise<unknown> | undefined) | undefined;
 }
 
 /** Called once, when a stream is over: with the reason if it failed, else null. */
@@ -102,7 +106,7 @@ export class Streams {
             once: true,
           });
           const run = () => leader.run(opening, messages, stream);
-          return options.beforeStream?.(stream.signal)?.then(run) ?? run();
+          return options.beforeStream?.(stream.signal, opening.acceptWithinMs)?.then(run) ?? run();
         },
         { check: () => this.#checkLeads(), failure: handlerFailedError },
       ),
@@ -214,8 +218,9 @@ export class Streams {
       unfollow();
     };
     if (lifetime.signal.aborted) end.abort(lifetime.signal.reason);
+    const timed = { ...opening, acceptWithinMs: Math.max(0, Math.floor(timeoutMs)) };
     try {
-      return await this.#open(leader.address, LEADER_STREAM, opening, input, {
+      return await this.#open(leader.address, LEADER_STREAM, timed, input, {
         timeoutMs,
         signal: end.signal,
         onEnd: (error) => {
@@ -252,7 +257,8 @@ export class Streams {
   }
 
   #notLeaderError(): HedgerowError {
-    const message = "streamToLeader: the node that had the stream does not lead";
+    const message =
+      "streamToLeader: the node that had the stream does not lead: check which messages took effect";
     return notLeaderError(message, this.options);
   }
 }

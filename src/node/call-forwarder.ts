@@ -115,7 +115,7 @@ export class CallForwarder {
 
   #absentError(noun: string, address: Address, problem: string, cause?: unknown): HedgerowError {
     if (this.options.hasLeft(address)) return goneError(noun, address);
-    const message = `the ${noun}'s node ${address} ${problem}: try again later`;
+    const message = `the ${noun}'s node ${address} ${problem}: try again later, or create a new ${noun} if that node has crashed, since none survives a crash`;
     return new HedgerowError("unavailable", message, { cause });
   }
 }

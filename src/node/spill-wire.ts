@@ -41,16 +41,16 @@ export function openSpill<Store extends SpillStore>(
   }
 }
 
-/** Throws `other_limit` with this API's field names if the store has other limits. */
+/** Throws `other_limit` if the store has other limits. It names no field, since each client has its own names. */
 function checkSame(store: SpillStore, given: SpillLimits): void {
   const { limits } = store.stats();
   const other = otherLimit(limits, given);
   if (other === null) return;
-  const [field, ...values] =
+  const difference =
     other === "expiryMs"
-      ? ["limits.expiry", `${limits.expiryMs / 1e3}s`, `${(given.expiryMs ?? 0) / 1e3}s`]
-      : [`limits.${other}`, limits[other], given[other]];
-  const message = `spill store ${store.name} exists with ${field} ${values.join(", not ")}: SpillClose it first, or omit ${field}`;
+      ? `an expiry of ${limits.expiryMs / 1e3}s, not ${(given.expiryMs ?? 0) / 1e3}s`
+      : `a ${other === "memoryBytes" ? "memory" : "disk"} limit of ${limits[other]} bytes, not ${given[other]}`;
+  const message = `spill store ${store.name} exists with ${difference}: close it first, or omit that limit`;
   throw new HedgerowError("other_limit", message);
 }
 

@@ -14,5 +14,6 @@ export function isBytes(given: unknown): given is Uint8Array {
 export function kindOf(given: unknown): string {
   if (given === null || given === undefined || Number.isNaN(given)) return String(given);
   if (Array.isArray(given)) return "an array";
+  if (isBytes(given)) return "a Uint8Array";
   return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }

@@ -26,5 +26,5 @@ export function stoppedError(): HedgerowError {
 
 /** `how`: how the store ended, as in "was closed". */
 export function endedStoreError(name: string, how: string): HedgerowError {
-  return new HedgerowError("not_found", `spill store ${name} ${how}: open it again`);
+  return new HedgerowError("not_found", `spill store ${name} ${how}: create it again`);
 }

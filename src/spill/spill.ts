@@ -140,7 +140,9 @@ export class Spill {
   #unknownNameError(name: string): HedgerowError {
     checkName(name, WHAT);
     const closed = this.#closed.get(name);
-    const detail = closed ? `it ${this.#endOf(closed)}` : "use the node that created it";
+    const detail = closed
+      ? `it ${this.#endOf(closed)}`
+      : "use the node that created it, or its handle";
     return new HedgerowError("not_found", `no spill store ${name} on this node: ${detail}`);
   }
 

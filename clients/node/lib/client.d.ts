@@ -1749,7 +1749,7 @@ interface ClientSpillStore extends AsyncDisposable {
      */
     reader(options?: SpillReadOptions): SpillReader;
     /**
-     * Flushes the open writers of this object, and returns the store's size, tiers, losses and limits.
+     * Flushes the open writers of this object, and returns the store's size, tiers, losses and limits, even if a flush fails.
      *
      * @example
      * const { records, bytes } = await clientStore.stats();
@@ -1831,8 +1831,9 @@ interface ConnectedClient extends ClusterClient {
      *
      * The replies end when the handler ends. If the stream fails, the replies that arrived come first, then the error:
      * - `no_leader`, `no_handler`, `handler_failed`, `overloaded`, `timeout`, `canceled`, `stopped`, or the error of `input`.
-     * - `not_leader`: another node leads now. A stream never moves to a new leader.
-     * - `outcome_unknown`: the stream was cut, as by the crash of a node or of the handler's process.
+     * - `not_leader`: another node or process leads now. A stream never moves to a new leader.
+     * - `outcome_unknown`: the stream was cut. A crash of a node or of the handler's process gives this code or `not_leader`.
+     *   After both, messages may have taken effect.
      * - `too_large`: a message exceeds 4 MiB. Or 16 MiB of unread replies have blocked `input` for 2 s, or for 30 s once you
      *   have read a reply.
      *

@@ -212,6 +212,8 @@ function kindOf(given) {
     return String(given);
   if (Array.isArray(given))
     return "an array";
+  if (isBytes(given))
+    return "a Uint8Array";
   return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 
@@ -389,6 +391,11 @@ function refuseWait(method, limits) {
   if (name === undefined)
     return;
   throw usageError(`${method}: ${name} has no effect with background, which does not wait: drop one`);
+}
+function checkStreamReplies(given) {
+  const [fix, is] = KINDS.input;
+  if (!is(given))
+    throw usageError(`the handler returned ${kindOf(given)}: return nothing, or ${fix}`);
 }
 function checkKind(method, name, given) {
   const [fix, is] = KINDS[name];
@@ -3115,7 +3122,7 @@ import {
 
 // src/gen/hedgerow/v1/peer_pb.ts
 import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
-var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Io0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkivgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQFCCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciKKAQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATLWBgoLUGVlclNlcnZpY2USPgoFQmF0Y2gSGS5oZWRnZXJvdy52MS5CYXRjaFJlcXVlc3QaGi5oZWRnZXJvdy52MS5CYXRjaFJlc3BvbnNlEkEKBkFwcGVuZBIaLmhlZGdlcm93LnYxLkFwcGVuZFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BcHBlbmRSZXNwb25zZRJECgdEZWxpdmVyEhsuaGVkZ2Vyb3cudjEuRGVsaXZlclJlcXVlc3QaHC5oZWRnZXJvdy52MS5EZWxpdmVyUmVzcG9uc2USXwoQRGVsaXZlckJyb2FkY2FzdBIkLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEkcKCEFubm91bmNlEhwuaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXNwb25zZRJTCgxSZXNpZ25MZWFkZXISIC5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVzcG9uc2USXAoPUHJlZmVyU3VjY2Vzc29yEiMuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBokLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJWCg1MaXN0UHJvY2Vzc2VzEiEuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1JlcXVlc3QaIi5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVzcG9uc2USQgoFQ2FycnkSGS5oZWRnZXJvdy52MS5DYXJyeVJlcXVlc3QaGi5oZWRnZXJvdy52MS5DYXJyeVJlc3BvbnNlKAEwARI/CgRMaW5rEhguaGVkZ2Vyb3cudjEuTGlua1JlcXVlc3QaGS5oZWRnZXJvdy52MS5MaW5rUmVzcG9uc2UoATABYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Io0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkivgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQFCCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciK+AQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJEh0KEGFjY2VwdF93aXRoaW5fbXMYAyABKA1IAIgBARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCEwoRX2FjY2VwdF93aXRoaW5fbXMy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
 
 // src/rpc/leader-hint.ts
@@ -7486,7 +7493,7 @@ class RemoteSpillStore {
   reader(options) {
     this.#closed.signal.throwIfAborted();
     checkReadOptions(options);
-    const flushWriters = () => this.#parts.writers.flush(this.#access);
+    const flushWriters = () => this.#parts.writers.flushForRead(this.#access);
     return new RemoteSpillReader(this.#access, { ...options }, flushWriters);
   }
   stats(options) {
@@ -7497,7 +7504,7 @@ class RemoteSpillStore {
         checkArguments("stats", {}, options, OPTIONS_OF.call);
         const operation = __using(__stack, new Operation(calls.clock, "stats", options ?? {}, Infinity, this.#access.closed), 0);
         operation.check();
-        await operation.race(writers.flush(this.#access));
+        await operation.race(writers.tryFlush(this.#access));
         const timeoutMs = options?.timeoutMs === undefined ? undefined : operation.remainingMs();
         const call = callOf({ timeoutMs, signal: options?.signal });
         const { store } = await calls.call("spillFind", { store: this.handle }, call);
@@ -7511,7 +7518,7 @@ class RemoteSpillStore {
   }
   async close() {
     const { calls, writers, inFlight } = this.#parts;
-    const reason = new HedgerowError("not_found", `spill store ${this.name} was closed: open it again`);
+    const reason = new HedgerowError("not_found", `spill store ${this.name} was closed: create it again`);
     this.#closed.abort(reason);
     writers.drop(this.#access, reason);
     this.#freeing ??= inFlight.run(() => calls.call("spillFree", { handle: this.handle }));
@@ -7580,6 +7587,30 @@ class ClientSpills {
     const { store } = await calls.call("spillFind", { store: nameOrHandle }, callOf(options));
     return new RemoteSpillStore(this.parts, store);
   }
+}
+
+// src/client/spill/process-end.ts
+var listeners = new Set;
+function addProcessEndListener(listener) {
+  if (listeners.size === 0) {
+    globalThis.process?.on?.("beforeExit", onIdle);
+    globalThis.process?.on?.("exit", onExit);
+  }
+  listeners.add(listener);
+}
+function removeProcessEndListener(listener) {
+  if (!listeners.delete(listener) || listeners.size > 0)
+    return;
+  globalThis.process?.off?.("beforeExit", onIdle);
+  globalThis.process?.off?.("exit", onExit);
+}
+function onIdle() {
+  for (const listener of listeners)
+    listener.onIdle();
+}
+function onExit() {
+  for (const listener of listeners)
+    listener.onExit();
 }
 
 // src/client/spill/record-sender.ts
@@ -7695,10 +7726,13 @@ class RecordSender {
     this.#sending = null;
   }
   #missingRecordsError(cause) {
-    const problem = `the writer is closed, and its last ${this.unsent} records may be missing`;
+    const problem = `the writer is closed, and its last ${recordsText(this.unsent)} may be missing`;
     const message = `spill store ${this.store.name}: ${problem}: ${cause.message}`;
     return new HedgerowError(cause.code, message, { cause, lost: cause.lost });
   }
+}
+function recordsText(count) {
+  return count === 1 ? "1 record" : `${count} records`;
 }
 function writerOf({ writer }) {
   if (writer !== 0n)
@@ -7814,6 +7848,11 @@ class OpenWriters {
     if (store !== undefined && sender.refusal === null)
       this.#close(sender, store, closedWriterError(store.name));
   });
+  #unflushable = new WeakSet;
+  #processEnd = {
+    onIdle: () => this.#flushBeforeExit(),
+    onExit: () => this.#warnOfUnsent()
+  };
   #refusal = null;
   constructor(logger) {
     this.logger = logger;
@@ -7826,8 +7865,14 @@ class OpenWriters {
     this.#abandoned.register(writer, sender);
     return writer;
   }
-  async flush(store) {
-    await Promise.all(this.#sendersOf(store).map((sender) => sender.flush()));
+  async flushForRead(store) {
+    const flush = (sender) => sender.flush().catch((error) => {
+      throw blockedReadError(store.name, sender.unsent, HedgerowError.from(error));
+    });
+    await Promise.all(this.#sendersOf(store).map(flush));
+  }
+  async tryFlush(store) {
+    await Promise.allSettled(this.#sendersOf(store).map((sender) => sender.flush()));
   }
   drop(store, reason) {
     for (const sender of this.#sendersOf(store))
@@ -7838,15 +7883,31 @@ class OpenWriters {
     await Promise.all([...this.#open].map(([sender, store]) => this.#close(sender, store, reason)));
   }
   dropAll(reason) {
-    for (const [sender, { name }] of this.#open) {
-      if (sender.unsent > 0)
-        this.logger.warn(MISSING_RECORDS, { store: name, records: sender.unsent });
+    this.#warnOfUnsent();
+    for (const sender of this.#open.keys())
       sender.drop(reason);
+  }
+  #warnOfUnsent() {
+    for (const [{ unsent }, { name }] of this.#open) {
+      if (unsent > 0)
+        this.logger.warn(MISSING_RECORDS, { store: name, records: unsent });
+    }
+  }
+  #flushBeforeExit() {
+    for (const sender of this.#open.keys()) {
+      if (this.#unflushable.has(sender))
+        continue;
+      sender.flush().catch(() => this.#unflushable.add(sender));
     }
   }
   #addSender(store) {
-    const sender = new RecordSender(store, () => this.#open.delete(sender));
+    const sender = new RecordSender(store, () => {
+      this.#open.delete(sender);
+      if (this.#open.size === 0)
+        removeProcessEndListener(this.#processEnd);
+    });
     this.#open.set(sender, store);
+    addProcessEndListener(this.#processEnd);
     return sender;
   }
   #sendersOf(store) {
@@ -7865,6 +7926,27 @@ class OpenWriters {
       });
     }
   }
+}
+function blockedReadError(name, unsent, cause) {
+  if (["not_found", "stopped", "canceled"].includes(cause.code))
+    return cause;
+  const problem = `a read of spill store ${name} cannot flush an open writer (${cause.message})`;
+  const fix = `close the writer, which drops its ${recordsText(unsent)}, and then read`;
+  return new HedgerowError(cause.code, `${problem}: ${fix}`, { cause, lost: cause.lost });
+}
+
+// src/runtime/hold-input.ts
+function holdInput(input) {
+  if (!isReadable(input))
+    return () => {};
+  input.on("error", () => {});
+  return () => {
+    if (!input.readableEnded && typeof input.method !== "string")
+      input.destroy();
+  };
+}
+function isReadable(input) {
+  return ["on", "destroy", "pipe"].every((name) => typeof Reflect.get(input, name) === "function");
 }
 
 // src/concurrency/condition-variable.ts
@@ -8258,8 +8340,10 @@ class ClientStreams {
   }
   toAll(input, options = {}) {
     const { metadata, skipSelf = false, onlySendTo } = options;
-    if (onlySendTo?.length === 0)
+    if (onlySendTo?.length === 0) {
+      holdInput(input)();
       return noReplies();
+    }
     const members = { skipSelf, onlySendTo: [...onlySendTo ?? []] };
     const opening = { metadata: { ...metadata }, members };
     return this.#open("streamBroadcast", opening, input, options).read(repliesOf);
@@ -8271,6 +8355,7 @@ class ClientStreams {
     const side = new StreamSide(this.calls, "sender", what);
     const lifetime = new Operation(this.calls.clock, what, options, Infinity, this.#closing.signal);
     onAbort(side.signal, () => lifetime[disposeSymbol]());
+    onAbort(side.signal, holdInput(input));
     this.#send(side, lifetime, opening, input).catch((error) => side.fail(error));
     return side;
   }
@@ -12250,7 +12335,7 @@ async function serveStream(calls, { delivery: { stream, from }, grant, operation
   try {
     const replies = await handler(messages, context);
     if (replies !== undefined && replies !== null) {
-      checkArguments("the handler's result", { input: replies });
+      checkStreamReplies(replies);
       await outgoing.sendAll(replies);
     }
   } finally {

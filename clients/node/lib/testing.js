@@ -151,6 +151,8 @@ function kindOf(given) {
     return String(given);
   if (Array.isArray(given))
     return "an array";
+  if (isBytes(given))
+    return "a Uint8Array";
   return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 

@@ -219,6 +219,13 @@ export function refuseWait(method: string, limits: Readonly<Record<string, unkno
   );
 }
 
+/** Checks the result of a stream's handler that has returned one. */
+export function checkStreamReplies(given: unknown): void {
+  const [fix, is] = KINDS.input;
+  if (!is(given))
+    throw usageError(`the handler returned ${kindOf(given)}: return nothing, or ${fix}`);
+}
+
 function checkKind(method: string, name: Name, given: unknown): void {
   const [fix, is] = KINDS[name];
   if (is(given)) return;

@@ -1,4 +1,4 @@
-import { checkArguments } from "../../api/checks/arguments.ts";
+import { checkStreamReplies } from "../../api/checks/arguments.ts";
 import type { StreamContext, StreamHandler } from "../../api/messages.ts";
 import { HedgerowError } from "../../errors.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
@@ -30,7 +30,7 @@ export async function serveStream(
   try {
     const replies = await handler(messages, context);
     if (replies !== undefined && replies !== null) {
-      checkArguments("the handler's result", { input: replies });
+      checkStreamReplies(replies);
       await outgoing.sendAll(replies);
     }
   } finally {

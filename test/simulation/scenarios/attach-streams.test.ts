@@ -70,6 +70,16 @@ test("without a process a stream fails before the default timeout: unavailable i
   for (const { tookMs } of [never, restarting]) expect(tookMs).toBeWithin(9_000, 9_500);
 });
 
+test("a stream that has waited at an earlier leader still gets the cause from the next one", () => {
+  const story = new AttachStory(WITHOUT_DEMO);
+  const [leader, sender, next] = story.leaderFirst();
+  const replies = repliesOf(sender);
+  story.pass(3_000);
+  story.value(leader.core.handover.stepDown({ to: next.core.config.address }));
+  const { error } = story.outcome(replies);
+  expect(error?.message).toContain(`no attached process on ${next.core.config.address}`);
+});
+
 test("a node's streams to itself share one limit of unread bytes", () => {
   const story = new AttachStory(WITHOUT_DEMO);
   const process = story.attachAll(HANDLER);

@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { createReadStream } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PassThrough } from "node:stream";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { until } from "../../kit/wait.ts";
 
@@ -89,7 +91,7 @@ const CALLS: [(node: Untyped) => unknown, string][] = [
   [(n) => n.streamToLeader("text"), "streamToLeader: input is a string: give an iterable of"],
   [
     (n) => n.streamToLeader(new Uint8Array(2)),
-    "streamToLeader: input is an object: give an iterable",
+    "streamToLeader: input is a Uint8Array: give an iterable",
   ],
   [
     (n) => n.streamToLeader([], { metadata: { a: 1 } }),
@@ -174,4 +176,23 @@ test("the timeout of a message to another node names the caller's call", async (
 
 test("a broadcast only to an unknown address has no replies", async () => {
   expect(await node.broadcast("x", { onlySendTo: ["127.0.0.1:1"] })).toEqual([]);
+});
+
+test("the error of a Node.js stream reaches the reader, and a stream that does not open destroys its input", async () => {
+  const store = `sqlite:${join(folder, "streams.db")}`;
+  const echo = (messages: AsyncIterable<Uint8Array>) => messages;
+  const handlers = { onStream: echo, onStreamBroadcast: echo };
+  await using own = await Hedgerow.start({
+    store,
+    address: "127.0.0.1:0",
+    tls: "none",
+    ...handlers,
+  });
+  const missing = () => createReadStream(join(folder, "missing"));
+  const error = { code: "canceled", cause: { code: "ENOENT" } };
+  await expect(Array.fromAsync(own.streamToLeader(missing()))).rejects.toMatchObject(error);
+  expect(await Array.fromAsync(own.streamBroadcast(missing()))).toMatchObject([{ error }]);
+  const input = new PassThrough();
+  await expect(node.streamToLeader(input).next()).rejects.toThrow("no stream handler");
+  await until("the input is destroyed", () => input.destroyed);
 });

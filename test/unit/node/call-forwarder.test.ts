@@ -96,7 +96,8 @@ test("an address that is not a member is never called: it is unavailable, or not
   let calls = 0;
   const stranger = member(async () => ({ data: new Uint8Array(++calls) }));
   const entry = member();
-  await expectCode(entry.call(stranger.id), "unavailable");
+  const absent = await expectCode(entry.call(stranger.id), "unavailable");
+  expect(absent.message).toContain("none survives a crash");
   entry.left.add(stranger.self);
   await expectCode(entry.call(stranger.id), "not_found");
   expect(calls).toBe(0);

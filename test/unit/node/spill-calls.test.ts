@@ -326,7 +326,7 @@ describe("a handle", () => {
     for (let i = 0; i < 2; i++) await calls.call(spillFree, { handle });
     expect((await calls.call(spillOpen, { name: "a" })).store?.handle).not.toBe(handle);
     const error = await expectCode(calls.call(spillFind, { store: handle }), "not_found");
-    expect(error.message).toBe("spill store a was closed 0 s ago: open it again");
+    expect(error.message).toBe("spill store a was closed 0 s ago: create it again");
     await expectCode(calls.call(spillOpen, { name: handle }), "invalid_argument");
   });
 

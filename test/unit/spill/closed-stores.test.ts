@@ -13,9 +13,9 @@ test("an expired or closed store is remembered, and the error has the time", asy
   const again = spill.store("a");
   await again.close();
   clock.pass(3_000);
-  expect(() => again.writer()).toThrow("spill store a was closed: open it again");
+  expect(() => again.writer()).toThrow("spill store a was closed: create it again");
   expect(() => spill.find("a")).toThrow("it was closed 3 s ago");
-  expect(() => spill.find("b")).toThrow("use the node that created it");
+  expect(() => spill.find("b")).toThrow("use the node that created it, or its handle");
   expect(await outcomeOf(again.at(0))).toBe("not_found");
 });
 

@@ -180,7 +180,7 @@ test("a store closes while hosts send its segments: all readers get the error of
   await until(() => host.fetches >= 5);
   await store.close();
   resume();
-  const closed = "spill store a was closed: open it again";
+  const closed = "spill store a was closed: create it again";
   expect(new Set(await errors)).toEqual(new Set([closed]));
   await spill.stop();
   expect(clock.timers.size).toBe(0);

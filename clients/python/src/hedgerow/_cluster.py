@@ -661,6 +661,9 @@ class Cluster:
         of `messages`. It raises `too_large` for a message above the nodes' `--max-message`, and if sending is held up
         by 16 MiB of replies that you do not read. A node before 0.7.0 gives `not_supported`.
 
+        A change of leader gives `not_leader`, as may a crash of the handler's process. Unlike in `send`, messages may
+        then have taken effect.
+
         Example:
             for reply in cluster.stream_to_leader(["one", "two"]):
                 print(reply.decode())

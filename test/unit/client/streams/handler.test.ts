@@ -50,7 +50,9 @@ test("a handler whose replies were not all written has no success", async () => 
 });
 
 test("a handler that returns a lone text, or a reply that is too large, fails", async () => {
-  expect((await serve(() => "abc")).seen.result).toContain("give an iterable");
+  expect((await serve(() => "abc")).seen.result).toStartWith(
+    "the handler returned a string: return nothing, or an iterable",
+  );
   expect((await serve(() => ["x".repeat(11)])).seen.result).toContain("the limit is 10");
 });
 

@@ -111,7 +111,7 @@ func TestCloseOfTheClientWarnsOfAWriterThatItCannotFlushInTwoSeconds(t *testing.
 		node.set("SpillAppend", silence)
 		began := time.Now()
 		expect(t, errors.Join(store.Writer(t.Context()).Append(nil), client.Close()), nil)
-		expect(t, []any{time.Since(began), node.log.count("1 records may be missing")}, "[2s 1]")
+		expect(t, []any{time.Since(began), node.log.count("1 record may be missing")}, "[2s 1]")
 	})
 }
 

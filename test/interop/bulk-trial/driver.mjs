@@ -96,7 +96,7 @@ const METHODS = {
   StreamBroadcast: ({ count }) => digestOf(dataOf(cluster.streamBroadcast(items(count)))),
   Broadcast: async () => digestOf(dataOf(await cluster.broadcast(""), cluster.broadcastStream(""))),
   async BeginWork({ leaseMs }) {
-    const held = await cluster.lock("work", { leaseMs });
+    const held = await cluster.lock("work", { leaseMs }).acquire();
     const sends = [];
     let isWorking = true;
     const working = (async () => {

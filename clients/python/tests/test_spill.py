@@ -1,6 +1,7 @@
 """Spill stores at real nodes. A proxy delays or replaces single responses."""
 
 import asyncio
+import gc
 import signal
 import sys
 import threading
@@ -402,3 +403,17 @@ def test_a_loop_that_ends_before_its_writer_logs_a_warning(
     asyncio.run(main())
     assert store.name in caplog.text
     asyncio.run(cluster.close())
+
+
+def test_an_iteration_that_ends_before_its_start_logs_nothing(node: Node, caplog: pytest.LogCaptureFixture) -> None:
+    async def main() -> None:
+        async with connect_async(node.url) as cluster:
+            store = await cluster.spill("ended early")
+            await store.reader().batches().close()
+            await store.close()
+            with raises("not_found"):
+                await anext(store.reader().batches())
+
+    asyncio.run(main())
+    gc.collect()
+    assert caplog.text == ""

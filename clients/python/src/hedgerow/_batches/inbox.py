@@ -133,6 +133,10 @@ def start_inbox(calls: Calls, fill: Callable[[Inbox[Item]], Coroutine[Any, Any, 
         calls.closing.remove_listener(stop)
         inbox.fail(closed_error())
 
+    async def fill_unless_stopped() -> None:
+        if not inbox.stopped.is_set():  # `filling` cannot skip its block
+            await fill(inbox)
+
     calls.closing.add_listener(stop)
-    calls.start_awaited_task(fill(inbox)).add_done_callback(stop)
+    calls.start_awaited_task(fill_unless_stopped()).add_done_callback(stop)
     return inbox

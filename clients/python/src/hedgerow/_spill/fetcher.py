@@ -22,6 +22,9 @@ def start_fetching(store: RemoteStore, start: int, convert: Convert[Item]) -> In
     """Reads from the index `start`, one response ahead of the program."""
 
     async def fill(inbox: Inbox[Item]) -> None:
+        if store.closed.is_set():
+            inbox.abort(store.closed_error())
+            return
         with store.closed.listening(lambda: inbox.abort(store.closed_error())):
             async with inbox.filling():
                 await store.flush_writers()

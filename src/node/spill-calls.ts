@@ -18,7 +18,13 @@ import { LoadedSegments } from "../spill/handles/loaded-segments.ts";
 import type { LocalSpillStore } from "../spill/local-spill-store.ts";
 import type { Spill } from "../spill/spill.ts";
 import type { CallForwarder } from "./call-forwarder.ts";
-import { fetchResponseOf, limitsFromWire, openSpill, statusToWire } from "./spill-wire.ts";
+import {
+  differenceInWords,
+  fetchResponseOf,
+  limitsFromWire,
+  openSpill,
+  statusToWire,
+} from "./spill-wire.ts";
 
 const { spillOpen, spillFind, spillAppend, spillFetch, spillFree } = HedgerowService.method;
 
@@ -49,7 +55,7 @@ export class SpillCalls {
     this.clientRoutes = [
       serve(spillOpen, async ({ name, limits }) => {
         refuseHandle(name, "give it to SpillFind");
-        return useStatus(openSpill(spill, name, limitsFromWire(limits)).store);
+        return useStatus(openSpill(spill, name, limitsFromWire(limits), differenceInWords).store);
       }),
       this.#route(
         spillFind,

@@ -25,15 +25,23 @@ interface Stores<Store> {
   find(name: string): Store;
 }
 
+/** A limit of a store that differs from the caller's, in bytes or seconds. */
+interface OtherLimit {
+  readonly limit: keyof SpillLimits;
+  readonly has: number;
+  readonly given: number;
+}
+
 /** Returns the store of this name, and whether it was created. */
 export function openSpill<Store extends SpillStore>(
   stores: Stores<Store>,
   name: string,
   limits: SpillLimits,
+  describe = differenceByField,
 ): { readonly store: Store; readonly created: boolean } {
   try {
     const store = stores.find(name);
-    checkSame(store, limits);
+    checkSame(store, limits, describe);
     return { store, created: false };
   } catch (error) {
     if (!HedgerowError.is(error, "not_found")) throw error;
@@ -41,17 +49,36 @@ export function openSpill<Store extends SpillStore>(
   }
 }
 
-/** Throws `other_limit` if the store has other limits. It names no field, since each client has its own names. */
-function checkSame(store: SpillStore, given: SpillLimits): void {
-  const { limits } = store.stats();
-  const other = otherLimit(limits, given);
-  if (other === null) return;
+/** The text for SpillWrite has this API's field names. The CLI of each release reads the field and its value from it. */
+function differenceByField({ limit, has, given }: OtherLimit): string {
+  const [field, unit] = limit === "expiryMs" ? ["limits.expiry", "s"] : [`limits.${limit}`, ""];
+  return `${field} ${has}${unit}, not ${given}${unit}: SpillClose it first, or omit ${field}`;
+}
+
+/** The text for SpillOpen names no field or call, since each client has its own names. */
+export function differenceInWords({ limit, has, given }: OtherLimit): string {
   const difference =
-    other === "expiryMs"
-      ? `an expiry of ${limits.expiryMs / 1e3}s, not ${(given.expiryMs ?? 0) / 1e3}s`
-      : `a ${other === "memoryBytes" ? "memory" : "disk"} limit of ${limits[other]} bytes, not ${given[other]}`;
-  const message = `spill store ${store.name} exists with ${difference}: close it first, or omit that limit`;
-  throw new HedgerowError("other_limit", message);
+    limit === "expiryMs"
+      ? `an expiry of ${has}s, not ${given}s`
+      : `a ${limit === "memoryBytes" ? "memory" : "disk"} limit of ${has} bytes, not ${given}`;
+  return `${difference}: close it first, or omit that limit`;
+}
+
+/** Throws `other_limit` if the store has other limits. */
+function checkSame(
+  store: SpillStore,
+  wanted: SpillLimits,
+  describe: (other: OtherLimit) => string,
+): void {
+  const { limits } = store.stats();
+  const limit = otherLimit(limits, wanted);
+  if (limit === null) return;
+  const scale = limit === "expiryMs" ? 1e3 : 1;
+  const other = { limit, has: limits[limit] / scale, given: (wanted[limit] ?? 0) / scale };
+  throw new HedgerowError(
+    "other_limit",
+    `spill store ${store.name} exists with ${describe(other)}`,
+  );
 }
 
 export function limitsFromWire(limits: WireLimits | undefined): SpillLimits {

@@ -70,15 +70,15 @@ test.each([
 );
 
 test.each([
-  [{ memoryBytes: 1n }, "a memory limit of 67108864 bytes, not 1"],
-  [{ diskBytes: 1n }, "a disk limit of 67108864 bytes, not 1"],
-  [{ expiry: { seconds: 9n } }, "an expiry of 30s, not 9s"],
+  [{ memoryBytes: 1n }, "limits.memoryBytes 67108864, not 1"],
+  [{ diskBytes: 1n }, "limits.diskBytes 67108864, not 1"],
+  [{ expiry: { seconds: 9n } }, "limits.expiry 30s, not 9s"],
   [
     { expiry: { nanos: 50_000_000 } },
     "limits.expiry 0.05s: give whole milliseconds, 0.1s to 86400s",
   ],
 ])(
-  "if limits are invalid or not the store's, the error names the limit: %p",
+  "if limits are invalid or not the store's, the error names the field: %p",
   async (limits, message) => {
     spill.store("a");
     expect(String(await failureOf(write([{ name: "a", limits }])))).toContain(message);

@@ -319,9 +319,12 @@ describe("a handle", () => {
         ...status,
         localMemory,
       });
-    await expectCode(
+    const other = await expectCode(
       calls.call(spillOpen, { name: "a", limits: { diskBytes: 1n } }),
       "other_limit",
+    );
+    expect(other.message).toMatch(
+      /a disk limit of \d+ bytes, not 1: close it first, or omit that limit$/,
     );
     for (let i = 0; i < 2; i++) await calls.call(spillFree, { handle });
     expect((await calls.call(spillOpen, { name: "a" })).store?.handle).not.toBe(handle);

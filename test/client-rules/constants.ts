@@ -712,7 +712,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 30_000,
       why: "A node waits 10 s for a silent host, and may then try another.",
       typescript: "transfer-calls.ts RECORDS_TIMEOUT_MS",
-      python: "remote_store.py _MIN_TRANSFER_TIMEOUT",
+      python: "remote_store.py _MIN_RECORDS_TIMEOUT",
       go: "spillTransferTimeout",
     },
     {
@@ -727,7 +727,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       what: "time for which a node holds a call of a stream, and between the keep-alives of a sender",
       ms: 2_000,
       why: "A node ends a stream after 10 s without a call.",
-      typescript: "retry-rules.ts STREAM_WAIT_MS",
+      typescript: "limits.ts STREAM_WAIT_MS",
       python: "channel.py _NODE_WAIT, channel.py _KEEP_ALIVE_INTERVAL",
       go: "streamPollTime",
     },

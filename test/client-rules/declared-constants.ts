@@ -12,7 +12,7 @@ const FILES: Readonly<Record<Language, readonly string[]>> = {
   typescript: [
     "src/{api,client,portable}/**/*.ts",
     "src/{errors,limits}.ts",
-    "src/rpc/byte-batch.ts",
+    "src/rpc/{byte-batch,limits}.ts",
   ],
   python: ["clients/python/src/hedgerow/**/*.py"],
   go: ["clients/go/*.go"],

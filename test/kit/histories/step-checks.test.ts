@@ -68,15 +68,17 @@ const rung = (at = 110) =>
 const overwritten = () => written().commit(10, { writer: "d", isDirect: true });
 
 test("a step may leave the stored alarm only if it sets the same millisecond", () => {
-  const setAgain = (delayMs: number) =>
+  const setAgain = (delayMs: number, clock = {}) =>
     armed()
-      .run("b!", 10, "a!", { verb: "set", message: "b", delayMs })
+      .run("b!", 10, "a!", { verb: "set", message: "b", delayMs, ...clock })
       .commit(12, { writer: "b!" })
       .ending(FAILED);
   expect(setAgain(91.5).check()).not.toContain("not together");
   expect(setAgain(90).check()).not.toContain("not together"); // set just before the commit
   expect(setAgain(88).check()).toContain("not together");
   expect(setAgain(92.5).check()).toContain("not together");
+  expect(setAgain(80, { wallAt: 20, setBackMs: 50 }).check()).not.toContain("not together");
+  expect(setAgain(78, { wallAt: 20, setBackMs: 50 }).check()).toContain("not together");
 });
 
 test("an alarm that fires for the state after a direct deletion is a violation", () => {

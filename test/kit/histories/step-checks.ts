@@ -151,12 +151,13 @@ class KeyChecker {
     if (run.verb === "throw") this.#report("failed step stored", describe(run));
     if (run.verb === "reject") this.#report("rejected step stored", describe(run));
     if (run.verb === "set") {
-      const dueAt = (run.wallAt ?? run.at) + (run.delayMs ?? 0);
+      const { wallAt = run.at, delayMs = 0, setBackMs = 0 } = run;
+      const dueAt = wallAt + delayMs - setBackMs;
       // A due time leaves a failing alarm its count and its pause.
-      const mayKeep = (run.delayMs ?? 0) <= 0 && this.#alarmRow?.attempts !== undefined;
+      const mayKeep = delayMs <= setBackMs && this.#alarmRow?.attempts !== undefined;
       // A step that sets the stored alarm's millisecond again has no change to write.
-      // A real owner adds the delay to its time between the handler's start and the commit.
-      const latestAt = run.wallAt === undefined ? commit.at + 1 + (run.delayMs ?? 0) : dueAt;
+      // The owner adds the delay to its time between the handler's start and the commit.
+      const latestAt = wallAt + (commit.at - run.at) + 1 + delayMs;
       const { at = Number.NaN, attempts } = this.#alarmRow ?? {};
       const isUnchanged = attempts === undefined && at >= dueAt && at <= Math.ceil(latestAt);
       const storedAt = (mayKeep || isUnchanged ? this.#alarmRow : commit.alarm)?.at;
@@ -189,7 +190,7 @@ class KeyChecker {
   }
 
   #checkRing(run: StepRun, { alarm, writer }: Version): void {
-    const earlyMs = (alarm?.dueAt ?? 0) - (run.wallAt ?? run.at);
+    const earlyMs = (alarm?.dueAt ?? 0) - (run.wallAt ?? run.at) - (run.setBackMs ?? 0);
     if (alarm === null || writer === "")
       this.#report("replaced alarm", `${describe(run)}, whose key had no alarm`);
     else if (earlyMs > 0)

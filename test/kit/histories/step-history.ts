@@ -21,6 +21,8 @@ export interface StepRun {
   readonly at: number;
   /** The owner's time of day. Default: `at`. */
   readonly wallAt?: number | undefined;
+  /** Milliseconds by which the owner's time of day was set back around the step. Default 0. */
+  readonly setBackMs?: number | undefined;
   /** The alarm's delay, for `set`. */
   readonly delayMs?: number | undefined;
 }

@@ -54,9 +54,9 @@ export class LoggingHandlers {
   /** A wall clock that is set back around a step may make its ring seem early, and its new alarm really so. Both are excused. */
   get runs(): StepRun[] {
     return this.#runs.map(({ run, owner }) => {
-      const { at, wallAt = at, delayMs = 0 } = run;
-      const backMs = this.cluster.setBackMs(owner, at - LONGEST_STEP_MS, at + LONGEST_STEP_MS);
-      return { ...run, wallAt: wallAt + backMs, delayMs: delayMs - 2 * backMs };
+      const { at } = run;
+      const setBackMs = this.cluster.setBackMs(owner, at - LONGEST_STEP_MS, at + LONGEST_STEP_MS);
+      return { ...run, setBackMs };
     });
   }
 

@@ -36,13 +36,13 @@ const FORMS: readonly ((password: string) => string)[] = [
   (password) => `127.0.0.1:${password}@${AT}/db`,
 ];
 const SEPARATORS = ["", "", "", "", ...'@:/?#&=,;%+ "\\é'];
-/** Each half of each password. */
-const LEAK = /zq7|xj9/i;
+/** Each half of each password. No random id has a `u`. */
+const LEAK = /zqu7w|xju9v/i;
 /** Milliseconds after which a command that has started its work is stopped. */
 const RUN_MS = 300;
 
 function typedPassword(prng: Prng): string {
-  return prng.pick(FORMS)(`Zq7${prng.pick(SEPARATORS)}Xj9`);
+  return prng.pick(FORMS)(`Zqu7w${prng.pick(SEPARATORS)}Xju9v`);
 }
 
 let stores = 0;
@@ -102,8 +102,8 @@ test("no command repeats a password, in whatever operand, flag or variable it wa
         ...required.map((_, i) => leaksOf([...words, ...required.with(i, text())])),
         leaksOf([...valid, `--stor=${text()}`]),
         leaksOf([...valid, `-s${text()}`]),
-        leaksOf([...valid, "--pass=Zq7"]),
-        leaksOf([...valid, "--password", "Zq7"]),
+        leaksOf([...valid, "--pass=Zqu7w"]),
+        leaksOf([...valid, "--password", "Zqu7w"]),
         leaksOf([...valid, `--json=${text()}`]),
         leaksOf(valid, { HEDGEROW_STOR: text() }),
         ...Object.keys(flags).map((key) =>

@@ -59,34 +59,36 @@ test.each(GROUPS.map((languages) => [languages.join(", "), languages] as const))
 );
 
 // Like a Service, this proxy lets a client use HTTP/2.
-test.if(LONG).each([...LANGUAGES])(
-  "%s does the same if each connection reaches another node, and breaks after 100 MB",
-  async (language) => {
-    const nodes = await startSpillNodes(NODE_MEMORY_MB, NODE_DISK_MB);
-    const targets: string[] = [];
-    await using proxy = await TcpProxy.before(() => {
-      const { http } = (nodes[targets.length % nodes.length] as Node).place;
-      targets.push(http);
-      return http;
-    });
-    for (let i = 100 * ITEMS_PER_MB; i < COUNT; i += 100 * ITEMS_PER_MB)
-      void proxy.nextRequest(`${i} ${FILLING.slice(0, 8)}`).then(() => proxy.breakAll());
-    let brokenAt = 0;
-    const breaker = setInterval(() => {
-      if (proxy.responseBytes < brokenAt + 100e6) return;
-      brokenAt = proxy.responseBytes;
-      proxy.breakAll();
-    }, 20);
-    atEnd(() => clearInterval(breaker));
-    let whileWriting = 0;
-    await checkStore(language, `http://${proxy.host}`, nodes, () => {
-      whileWriting = targets.length;
-    });
-    for (const used of [targets.slice(0, whileWriting), targets.slice(whileWriting)])
-      expect(new Set(used).size).toBe(3);
-  },
-  TIMEOUT_MS,
-);
+if (LONG) {
+  test.each([...LANGUAGES])(
+    "%s does the same if each connection reaches another node, and breaks after 100 MB",
+    async (language) => {
+      const nodes = await startSpillNodes(NODE_MEMORY_MB, NODE_DISK_MB);
+      const targets: string[] = [];
+      await using proxy = await TcpProxy.before(() => {
+        const { http } = (nodes[targets.length % nodes.length] as Node).place;
+        targets.push(http);
+        return http;
+      });
+      for (let i = 100 * ITEMS_PER_MB; i < COUNT; i += 100 * ITEMS_PER_MB)
+        void proxy.nextRequest(`${i} ${FILLING.slice(0, 8)}`).then(() => proxy.breakAll());
+      let brokenAt = 0;
+      const breaker = setInterval(() => {
+        if (proxy.responseBytes < brokenAt + 100e6) return;
+        brokenAt = proxy.responseBytes;
+        proxy.breakAll();
+      }, 20);
+      atEnd(() => clearInterval(breaker));
+      let whileWriting = 0;
+      await checkStore(language, `http://${proxy.host}`, nodes, () => {
+        whileWriting = targets.length;
+      });
+      for (const used of [targets.slice(0, whileWriting), targets.slice(whileWriting)])
+        expect(new Set(used).size).toBe(3);
+    },
+    TIMEOUT_MS,
+  );
+}
 
 /** Breaks the connection of the next append: before the request, or after the node's response. */
 async function breakNextAppend(proxy: TcpProxy, losesResponse: boolean): Promise<void> {
@@ -153,37 +155,39 @@ test(
   TIMEOUT_MS,
 );
 
-test.if(LONG).each([
-  ["owner", ["not_found", "unavailable"]],
-  ["host", ["data_lost", "out_of_reach"]],
-])(
-  "a killed %s ends each client's read with an error",
-  async (victim, codes) => {
-    const nodes = await startSpillNodes(4, 4);
-    const balancer = await startBalancer(nodes);
-    const readers = await Promise.all(
-      LANGUAGES.map((each) => BulkDriver.start(each, balancer.url)),
-    );
-    const writer = await BulkDriver.start("Go", balancer.url);
-    const { handle } = await writer.call("Open", { store: "trial" });
-    await writer.call("Write", { count: 18 * ITEMS_PER_MB });
-    for (const reader of readers) {
-      await reader.call("Find", { store: handle });
-      await reader.begin("Read", { pauseAt: 100 });
-      await reader.next("paused");
-    }
-    const [owner] = balancer.targetsOf("SpillOpen");
-    const killed = nodes.find(({ place }) => (place.http === owner) === (victim === "owner"));
-    killed?.signal("SIGKILL");
-    await killed?.exited();
-    const since = performance.now();
-    const finish = async (reader: BulkDriver) => {
-      const { code } = await reader.resume();
-      const ms = Math.round(performance.now() - since);
-      console.log(`killed ${victim}: ${reader.language} has ${code} after ${ms} ms`);
-      expect(code, reader.language).toBeOneOf(codes);
-    };
-    await Promise.all(readers.map(finish));
-  },
-  TIMEOUT_MS,
-);
+if (LONG) {
+  test.each([
+    ["owner", ["not_found", "unavailable"]],
+    ["host", ["data_lost", "out_of_reach"]],
+  ])(
+    "a killed %s ends each client's read with an error",
+    async (victim, codes) => {
+      const nodes = await startSpillNodes(4, 4);
+      const balancer = await startBalancer(nodes);
+      const readers = await Promise.all(
+        LANGUAGES.map((each) => BulkDriver.start(each, balancer.url)),
+      );
+      const writer = await BulkDriver.start("Go", balancer.url);
+      const { handle } = await writer.call("Open", { store: "trial" });
+      await writer.call("Write", { count: 18 * ITEMS_PER_MB });
+      for (const reader of readers) {
+        await reader.call("Find", { store: handle });
+        await reader.begin("Read", { pauseAt: 100 });
+        await reader.next("paused");
+      }
+      const [owner] = balancer.targetsOf("SpillOpen");
+      const killed = nodes.find(({ place }) => (place.http === owner) === (victim === "owner"));
+      killed?.signal("SIGKILL");
+      await killed?.exited();
+      const since = performance.now();
+      const finish = async (reader: BulkDriver) => {
+        const { code } = await reader.resume();
+        const ms = Math.round(performance.now() - since);
+        console.log(`killed ${victim}: ${reader.language} has ${code} after ${ms} ms`);
+        expect(code, reader.language).toBeOneOf(codes);
+      };
+      await Promise.all(readers.map(finish));
+    },
+    TIMEOUT_MS,
+  );
+}

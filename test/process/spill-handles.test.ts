@@ -170,29 +170,31 @@ describe("three nodes that require tokens", () => {
   });
 });
 
-test.if(LONG)(
-  "1 GB passes through all four tiers by way of other nodes, whose memory stays bounded",
-  async () => {
-    const [total, memory, disk] = [1_000, 128, 256];
-    await using cluster = await start(memory, disk);
-    const [owner, ...others] = nodesOf(cluster);
-    const handle = await open(owner, "all");
-    const before = cluster.nodes.map((node) => node.memoryMb);
-    let growth = 0;
-    const inTurns = inTurn(others);
-    const next = () => {
-      const grown = cluster.nodes.map((node, i) => node.memoryMb - (before[i] ?? 0));
-      growth = Math.max(growth, ...grown);
-      return inTurns();
-    };
-    const count = (total * MB) / 1_000;
-    await appendNumbered(next, handle, count, 1_000);
-    await expectAllTiers(next(), handle);
-    expect(await checkNumbered(next, handle, 1_000)).toBe(count);
-    expect(growth).toBeLessThan(memory + 200);
-  },
-  TEST_TIMEOUT_MS,
-);
+if (LONG) {
+  test(
+    "1 GB passes through all four tiers by way of other nodes, whose memory stays bounded",
+    async () => {
+      const [total, memory, disk] = [1_000, 128, 256];
+      await using cluster = await start(memory, disk);
+      const [owner, ...others] = nodesOf(cluster);
+      const handle = await open(owner, "all");
+      const before = cluster.nodes.map((node) => node.memoryMb);
+      let growth = 0;
+      const inTurns = inTurn(others);
+      const next = () => {
+        const grown = cluster.nodes.map((node, i) => node.memoryMb - (before[i] ?? 0));
+        growth = Math.max(growth, ...grown);
+        return inTurns();
+      };
+      const count = (total * MB) / 1_000;
+      await appendNumbered(next, handle, count, 1_000);
+      await expectAllTiers(next(), handle);
+      expect(await checkNumbered(next, handle, 1_000)).toBe(count);
+      expect(growth).toBeLessThan(memory + 200);
+    },
+    TEST_TIMEOUT_MS,
+  );
+}
 
 test(
   "records return from all four tiers, until their host is killed; a killed owner is unavailable, and a restart or a stop ends its handles",

@@ -162,7 +162,11 @@ test("a step-down ends an open stream with not_leader, and the next stream reach
   const successor = await RawProcess.attach(second.url, STREAM_LEADER);
   const open = await runningStream(second.api, process);
 
-  await first.api.stepDown({});
+  await until("the leader knows of the successor's process", async () => {
+    const outcome = await outcomeOf(first.api.stepDown({}));
+    expect(outcome).toMatch(/^ok$|no other member has a process/);
+    return outcome === "ok";
+  });
   expect(await open.sender.readAll()).toEqual([failure("not_leader")]);
   expect(await open.handler.readAll()).toEqual([failure("not_leader")]);
   await runningStream(first.api, successor);

@@ -165,7 +165,9 @@ test("an import names the line of each malformed alarm, and stores it as it is",
   const { code, stdout, stderr } = await run(["import"], input);
   expect(stderr.trimEnd().split("\n")).toEqual(
     [2, 3, 4, 5].map((i) =>
-      expect.stringMatching(`^line ${i + 2}, "__alarms/games/${i}": .*malformed.*milliseconds`),
+      expect.stringMatching(
+        RegExp(`^line ${i + 2}, "__alarms/games/${i}": .*malformed.*milliseconds`),
+      ),
     ),
   );
   expect([code, stdout]).toEqual([0, "6 keys: 6 created\n"]);

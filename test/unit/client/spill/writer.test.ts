@@ -129,7 +129,7 @@ test("slow work between appends gives the event loop a turn, and a program may i
   let turn: Promise<void> | undefined;
   for (; turn === undefined && workedMs < 1_000; workedMs += 5) turn = writer.append("slow");
   expect(workedMs).toBeLessThan(200);
-  expect(() => writer.append("not awaited")).not.toThrow();
+  expect(() => void writer.append("not awaited")).not.toThrow();
   await calls.pass(0);
   await turn;
 });

@@ -141,7 +141,9 @@ export class StateTrial implements AsyncDisposable {
   }
 
   /** Waits for the calls and for all alarms, and returns the history with the broken promises. Stop the load first. */
-  async finish(): Promise<StepHistory & { violations: string[] }> {
+  async finish(
+    hasOlderMember: (at: number) => boolean = () => false,
+  ): Promise<StepHistory & { violations: string[] }> {
     const { calls, watcher } = this;
     await calls.settled();
     const deadline = performance.now() + WAIT_MS;
@@ -158,7 +160,11 @@ export class StateTrial implements AsyncDisposable {
     await Promise.all(
       this.serving.map((each) => calls.send(each, this.newKey(), { verb: "read" })),
     );
-    const history = { runs: this.runs, messages: calls.messages, commits: watcher.commits, ends };
+    const commits = watcher.commits.map((each) => ({
+      ...each,
+      isBesideOlder: hasOlderMember(each.at),
+    }));
+    const history = { runs: this.runs, messages: calls.messages, commits, ends };
     const violations = [...calls.defects, ...watcher.errors, ...stepViolations(history)];
     return { ...history, violations };
   }

@@ -36,6 +36,8 @@ interface ExpectedAlarm {
   readonly dueAt: number;
   /** Its time in the setter's commit. */
   readonly storedAt: number | undefined;
+  /** Whether an older node's deletion has left the alarm. It may then fire for the next state, or be dropped. */
+  readonly mayBeDropped?: boolean;
 }
 
 /** A version of a state. */
@@ -111,7 +113,9 @@ class KeyChecker {
     const run = commit.isDirect ? null : this.#authorOf(commit);
     let { alarm } = this.#newest;
     if (run !== null) alarm = this.#checkStoredStep(run, commit);
-    else if (writer === "") alarm = null;
+    else if (writer === "")
+      alarm =
+        alarm && commit.isBesideOlder && this.#alarmRow ? { ...alarm, mayBeDropped: true } : null;
     this.#versions.push({ writer, run, alarm, at: commit.at, seenAt: commit.seenAt });
   }
 
@@ -178,7 +182,7 @@ class KeyChecker {
     const expected = this.#newest.alarm;
     const isAllowed = alarm
       ? expected !== null && (alarm.attempts !== undefined || alarm.at === expected.storedAt)
-      : expected === null;
+      : expected === null || expected.mayBeDropped;
     if (!isAllowed)
       this.#report("not together", `no step has made the alarm ${JSON.stringify(alarm)} at ${at}`);
   }
@@ -253,7 +257,7 @@ class KeyChecker {
     const { writer, alarm } = this.#newest;
     if (end.writer !== writer)
       this.#report("wrong version", `the key has "${end.writer}", but its watcher "${writer}"`);
-    const isMissing = end.alarm === "none" && alarm !== null;
+    const isMissing = end.alarm === "none" && alarm !== null && !alarm.mayBeDropped;
     if (isMissing || end.alarm === "pending")
       this.#report("never rang", `the alarm of ${alarm?.setter.id} is listed as ${end.alarm}`);
   }

@@ -131,6 +131,7 @@ POSTGRES.describe("states and alarms", () => {
       await endAtOlder("beside an older member");
 
       await pods.replace([first], "current");
+      const updatedAt = Date.now();
       const [endAtUpdated, endAfterRollBack] = [await startExports(), await startExports()];
       const startedAt = Date.now();
       const isTrimmed = async (key: string) => {
@@ -146,6 +147,7 @@ POSTGRES.describe("states and alarms", () => {
       await endAfterUpdate("from an older node to an updated one");
       await endAtUpdated("at an updated node");
 
+      const rollbackBeganAt = Date.now();
       await pods.replace(pods.places, "released");
       const rolledBackAt = Date.now();
       await endAfterRollBack("from an updated node to an older one");
@@ -153,11 +155,14 @@ POSTGRES.describe("states and alarms", () => {
       await Bun.sleep(MAX_DELAY_MS / 3);
 
       await pods.replace(pods.places, "current");
+      const updatedAgainAt = Date.now();
       await untilStored(50);
       await endAfterSecondUpdate("through the second update");
       load[Symbol.dispose]();
 
-      const { violations, ...history } = await trial.finish();
+      const { violations, ...history } = await trial.finish(
+        (at) => at < updatedAt || (at > rollbackBeganAt && at < updatedAgainAt),
+      );
       const counts = stepCounts(history);
       const setBefore = new Set(
         history.runs.filter(({ at }) => at < rolledBackAt).map(({ id }) => id),

@@ -78,7 +78,11 @@ test("retried, hedged and late calls deliver each message once and in order", as
       const count = Math.floor(5 * random());
       const batch = Array.from({ length: count }, (_, i) => `${number}.${i}`.padEnd(padding));
       sent.push(...batch);
-      while (!(await unreliable(() => write(number, batch, number === 300))).accepted);
+      for (;;) {
+        const { accepted, closed } = await unreliable(() => write(number, batch, number === 300));
+        expect(closed).toBeUndefined();
+        if (accepted) break;
+      }
       if (random() < 0.3) await pass();
     }
   })();
@@ -91,13 +95,14 @@ test("retried, hedged and late calls deliver each message once and in order", as
       while (random() < 0.7) await pass();
     }
   })();
-  while (Bun.peek.status(reading) === "pending") {
+  const both = Promise.all([sending, reading]);
+  const outcome = codeOf(both);
+  while (Bun.peek.status(outcome) === "pending") {
     await pass(random() < 0.3 ? 2_000 : 0);
     const [call] = late.splice(Math.floor(random() * late.length), 1);
     if (call !== undefined) twins.push(codeOf(call()));
   }
-  await sending;
-  expect(await reading).toBeUndefined();
+  expect(await both).toEqual([undefined, undefined]);
   expect(received).toEqual(sent);
   endpoint.cut(STOPPED);
   expect(await Promise.all(twins)).toContain("conflict");

@@ -86,6 +86,7 @@ function throughput(work: "write" | "read", others: readonly Contender[] = []): 
     baseline: REDIS,
     contenders: [
       client("Go", GO, work),
+      client("Go, through another node", GO, work, 2),
       client("Node", NODE, work),
       client("Python", PYTHON, work),
       library("library", work),

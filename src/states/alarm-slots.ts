@@ -8,6 +8,8 @@ import { keyMovedError } from "./step-errors.ts";
 
 /** Share of the service's concurrent handlers that the alarms of all prefixes may take. Messages keep the rest. */
 const ALARM_SHARE = 7 / 8;
+/** Share up to which a prefix still gets its first slot. */
+const FIRST_SLOT_SHARE = 15 / 16;
 /** A prefix holds at most this many slots for each free one, so it leaves some to the next. One prefix gets 192 of 224. */
 const HELD_PER_FREE = 6;
 /** Milliseconds after which a waiting attempt counts as blocked, and between its tries for a spare slot. */
@@ -50,15 +52,15 @@ export class AlarmSlots {
     });
   }
 
-  /** A prefix without a slot always gets one, so the hung alarms of other prefixes cannot stop it. */
+  /** A prefix's first slot may exceed the alarms' share, so the hung alarms of a few other prefixes cannot stop it. */
   hasFreeSlot(prefix: string): boolean {
     const { runner } = this;
     const handlers = runner.maxConcurrentSteps ?? SERVICE_BOUNDS.running;
-    const free = Math.max(1, Math.floor(ALARM_SHARE * handlers)) - this.#held;
+    const held = this.#heldByPrefix.get(prefix) ?? 0;
+    const share = held === 0 ? FIRST_SLOT_SHARE : ALARM_SHARE;
+    const free = Math.max(1, Math.floor(share * handlers)) - this.#held;
     const limit = runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
-    return (
-      (this.#heldByPrefix.get(prefix) ?? 0) < Math.min(limit, Math.max(1, HELD_PER_FREE * free))
-    );
+    return held < Math.min(limit, HELD_PER_FREE * free);
   }
 
   /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved`. */

@@ -14,3 +14,16 @@ test("when hung prefixes hold all slots, each further prefix still gets one", ()
   healthy[0]?.[Symbol.dispose]();
   expect([takeAll("d/").length, takeAll("e/").length]).toEqual([0, 1]);
 });
+
+test.each([
+  [2, 1],
+  [4, 3],
+  [8, 7],
+  [32, 30],
+  [256, 240],
+])("of %d handlers, the hung alarms of any number of prefixes take %d", (handlers, taken) => {
+  const runner = { maxConcurrentSteps: handlers } as StepRunner;
+  const slots = new AlarmSlots(systemRuntime().clock, runner);
+  const tries = Array.from({ length: 90_000 }, (_, i) => slots.tryTake(`${Math.floor(i / 300)}/`));
+  expect(tries.filter((slot) => slot !== null)).toHaveLength(taken);
+});

@@ -118,3 +118,21 @@ test.each([
   }
   expect(logger.lines.filter((line) => line.includes("set pool_size"))).toHaveLength(warnings);
 });
+
+test("a census that failed does not hide the warning of too many nodes", async () => {
+  const clock = new ManualClock();
+  const logger = new RecordingLogger();
+  const budget = new ConnectionBudget(clock, logger);
+  let censuses = 0;
+  const take = async () => {
+    if (censuses++ === 0) throw new HedgerowError("store_failed", "failing on purpose");
+    return [DEFAULT_SERVER];
+  };
+  budget.start({ census: { take }, position: () => ({ members: 40, isLeader: false }) });
+  await Bun.sleep(0);
+  clock.pass(60_000);
+  budget.onDemand();
+  await Bun.sleep(0);
+  budget.allowance();
+  expect(logger.lines.join()).toMatch(/set pool_size.*40 nodes need 80 connections/s);
+});

@@ -40,7 +40,8 @@ export class ConnectionBudget implements PoolBudget {
   /** End of the last census, also of a failed one; Infinity while one runs. */
   #askedAt = Number.NEGATIVE_INFINITY;
   #pauseMs = CENSUS_PAUSE_MS.usual;
-  #warnedAt = Number.NEGATIVE_INFINITY;
+  #warnedOfCensusAt = Number.NEGATIVE_INFINITY;
+  #warnedOfShortageAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly clock: Clock,
@@ -86,11 +87,14 @@ export class ConnectionBudget implements PoolBudget {
     const fields = { error: messageOf(error) };
     const now = this.clock.now();
     // The node's other calls report an outage.
-    if (!HedgerowError.is(error, "store_failed") || now - this.#warnedAt < WARNING_PAUSE_MS) {
+    if (
+      !HedgerowError.is(error, "store_failed") ||
+      now - this.#warnedOfCensusAt < WARNING_PAUSE_MS
+    ) {
       this.logger.debug(problem, fields);
       return;
     }
-    this.#warnedAt = now;
+    this.#warnedOfCensusAt = now;
     this.logger.warn(
       `${problem}, so the pool stays small: set pool_size in the store's URL`,
       fields,
@@ -119,7 +123,7 @@ export class ConnectionBudget implements PoolBudget {
   }
 
   #warnOfShortage(members: number, now: number): void {
-    if (now - this.#warnedAt < WARNING_PAUSE_MS) return;
+    if (now - this.#warnedOfShortageAt < WARNING_PAUSE_MS) return;
     const shortage = findShortage(this.#limits, members);
     if (shortage === null) return;
     // An old census may have counted nodes that have left, or a limit that was raised since.
@@ -128,7 +132,7 @@ export class ConnectionBudget implements PoolBudget {
       this.onDemand();
       return;
     }
-    this.#warnedAt = now;
+    this.#warnedOfShortageAt = now;
     this.logger.warn(`${shortage.problem}: ${shortage.fix}`);
   }
 }

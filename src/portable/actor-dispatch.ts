@@ -8,7 +8,7 @@ import { checkIntegers, faithfulJson, parseJsonObject } from "./faithful-json.ts
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 const NO_ARGUMENTS: readonly unknown[] = [];
 
-type Dispatch = (
+type MethodRunner = (
   state: object,
   step: KeyStep,
   args: readonly unknown[],
@@ -17,23 +17,23 @@ type Dispatch = (
 /** The `onMessage` that calls these methods. It makes no promise unless a method or a schema does. */
 export function dispatcherOf(methods: ActorMethods<object>): KeyState<object>["onMessage"] {
   const byName = new Map(
-    Object.entries(methods).map(([name, method]) => [name, dispatchOf(name, method)]),
+    Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]),
   );
   return (state, data, step) => {
     const { method, args } = decodeCall(data);
-    const dispatch = byName.get(method);
-    if (dispatch !== undefined) return dispatch(state, step, args);
+    const run = byName.get(method);
+    if (run !== undefined) return run(state, step, args);
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
 }
 
-function dispatchOf(name: string, method: ActorMethods<object>[string]): Dispatch {
+function runnerOf(name: string, method: ActorMethods<object>[string]): MethodRunner {
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem: string) =>
     new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
   const encode = (result: unknown) => faithfulJson(result ?? null, fail);
-  const run: Dispatch = (state, step, args) => {
+  const run: MethodRunner = (state, step, args) => {
     const result = method(state, step, ...args);
     return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
   };
@@ -56,7 +56,7 @@ function decodeCall(data: Uint8Array): { method: string; args: readonly unknown[
     const fix = 'send JSON such as {"method":"add","args":[1]}';
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
   }
-  if (args.some(mayBeRounded)) checkIntegers(text, call, invalidCall, "args");
+  if (args.some(mayBeRounded)) checkIntegers(text, call, invalidCallError, "args");
   return { method, args };
 }
 
@@ -65,7 +65,7 @@ function mayBeRounded(value: unknown): boolean {
   return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";
 }
 
-function invalidCall(problem: string): Rejected {
+function invalidCallError(problem: string): Rejected {
   return new Rejected(INVALID_CALL, `the call ${problem}`);
 }
 

@@ -12,13 +12,13 @@ export class FieldWarnings {
     private readonly logger: Logger,
   ) {}
 
-  unknownField(key: string, field: string): void {
+  warnOfUnknownField(key: string, field: string): void {
     const fix = "add it there, or after a rename or removal declare a version and migrate";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
   }
 
   /** For `list[name] = value`, where `name` is no index. All names of one array count as one field. */
-  lostProperty(key: string, field: string): void {
+  warnOfLostProperty(key: string, field: string): void {
     const problem = "a step has given an array a named property, which is not stored";
     this.#warn(key, field, `${problem}: use an object for this field`);
   }

@@ -72,7 +72,7 @@ export class StateJson {
     // Beside a missing field, an unknown one is the sign of a rename.
     if (warnings && (this.initialFields === "all" || !isComplete)) {
       for (const name in state) {
-        if (!this.#names.has(name)) warnings.unknownField(key, pathText([name]));
+        if (!this.#names.has(name)) warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
@@ -105,7 +105,7 @@ export class StateJson {
     warnings?: FieldWarnings,
   ): string | undefined {
     const fail = (problem: string) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail, (field) => warnings?.lostProperty(key, field));
+    const json = faithfulJson(state, fail, (field) => warnings?.warnOfLostProperty(key, field));
     if (json === before) return undefined;
     if (VERSION_FIELD in state) throw fail(OWN_VERSION);
     const missing = this.#missingField(state as JsonFields);

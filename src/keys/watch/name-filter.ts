@@ -1,6 +1,8 @@
 /** Limits of a filter. Each request carries its bytes, and the leader tests each length for each written key. */
 const MAX_BYTES = 16 * 1024;
 const MAX_LENGTHS = 16;
+/** With less than a byte for each name, too many other keys would pass. */
+const MAX_NAMES = MAX_BYTES;
 /** With these numbers, one of 5,000 other keys passes a new filter without prefixes. */
 const BYTES_PER_NAME = 4;
 const BITS_SET_PER_NAME = 4;
@@ -42,7 +44,7 @@ export class NameFilterBuilder {
 
   /** Returns null if the names or the prefixes' lengths are too many. */
   current(): NameFilter | null {
-    if (this.source.size > MAX_BYTES) return null;
+    if (this.source.size > MAX_NAMES) return null;
     this.#filter ??= this.#build();
     return isUsableFilter(this.#filter) ? this.#filter : null;
   }

@@ -23,7 +23,8 @@ export function actorHandle<State extends object, Methods>(
 ): ActorHandle<State, Methods> {
   const actor = checkedActor("actor", declaration);
   const key = actorKey("actor", actor, id);
-  const decode = (stored: string | null) => actor.json.decode(key, stored) as State;
+  const decode = (stored: string | null) =>
+    actor.json.decode(key, stored, undefined, "this process's actor") as State;
   const callsWith = (options?: CallOptions) =>
     actorCalls<Methods>(actor, key, (message) => cluster.sendToOwner(key, message, options));
   const own: ActorKey<State, Methods> = {

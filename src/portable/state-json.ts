@@ -12,7 +12,12 @@ import {
   quotePath,
 } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
-import { newerStateError, VERSION_FIELD, versionOfFields } from "./state-version.ts";
+import {
+  newerStateError,
+  type StateReader,
+  VERSION_FIELD,
+  versionOfFields,
+} from "./state-version.ts";
 
 /** Maximum bytes of a state's JSON, which travels with each message. */
 export const MAX_STATE_BYTES = 64 * 1024;
@@ -56,13 +61,18 @@ export class StateJson {
    * A new copy of the stored state in the current version, or of the initial state for null. Throws `handler_failed`, and
    * `no_handler` for a newer state.
    */
-  decode(key: string, stored: string | null, warnings?: FieldWarnings): object {
+  decode(
+    key: string,
+    stored: string | null,
+    warnings?: FieldWarnings,
+    reader?: StateReader,
+  ): object {
     if (stored === null) return JSON.parse(this.#initial);
     const fail = (problem: string) => stateError("the stored state", key, problem);
     let state = parseJsonObject(stored);
     if (state === null) throw fail(`is no JSON object: ${REPAIR_FIX}`);
     const version = versionOfFields(state);
-    if (version > this.version) throw newerStateError(key, version, this.version);
+    if (version > this.version) throw newerStateError(key, version, this.version, reader);
     checkIntegers(stored, state, fail);
     if (VERSION_FIELD in state) delete state[VERSION_FIELD];
     if (version < this.version) state = this.#migrated(key, state, version);

@@ -11,7 +11,15 @@ export function versionOfFields(state: Readonly<Record<string, unknown>> | null)
   return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
 }
 
-export function newerStateError(key: string, stored: number, handler: number): HedgerowError {
-  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
+/** The code that has met a state: that of a step, or of a read or watch. */
+export type StateReader = "its owner's handler" | "this process's actor";
+
+export function newerStateError(
+  key: string,
+  stored: number,
+  known: number,
+  reader: StateReader = "its owner's handler",
+): HedgerowError {
+  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but ${reader} has version ${known}`;
   return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
 }

@@ -128,9 +128,11 @@ def test_async_methods_migrate_a_state_which_older_code_then_cannot_get(server: 
             assert old.call(OldTill.add, 500) == 500
         asyncio.run(main(cluster))
         with attach(server.address, actors=[OldTill]):
-            for use in lambda: old.call(OldTill.add, 1), old.state, lambda: next(old.watch()):
-                with raises("no_handler", "has version 2, but its owner's handler has version 1"):
-                    use()
+            with raises("no_handler", "has version 2, but its owner's handler has version 1"):
+                old.call(OldTill.add, 1)
+            for read in old.state, lambda: next(old.watch()):
+                with raises("no_handler", "has version 2, but this process's actor has version 1"):
+                    read()
         stored = {"__hedgerow_version": 2, "takings": 502, "last": {"amount": 1}}
         assert json.loads(cluster.history("tills/1")[0].value) == stored
 

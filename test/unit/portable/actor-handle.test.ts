@@ -94,3 +94,11 @@ test("with passes its options to each call, and unknown options are refused", as
   expect(() => handle.with({ timeout: 5 } as object)).toThrow('no option "timeout"');
   expect(() => handle.watch({ initial: true } as object)).toThrow('no option "initial"');
 });
+
+test("if a read meets a newer state, the error names this process and not the owner", async () => {
+  const getEntry = async () => ({ value: '{"__hedgerow_version":2}' }) as LogEntry;
+  expect(await failureOf(handleOf({ getEntry }).state())).toMatchObject({
+    code: "no_handler",
+    message: expect.stringContaining("has version 2, but this process's actor has version 1"),
+  });
+});

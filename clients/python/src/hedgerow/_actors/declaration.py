@@ -74,7 +74,7 @@ class ActorDeclaration:
         try:
             return self.key_state._json.load(key, text).value
         except NewerStateError as error:
-            raise HedgerowError("no_handler", str(error)) from None
+            raise HedgerowError("no_handler", error.text_for("this process's actor")) from None
         except ValueError as error:
             raise HedgerowError("handler_failed", str(error)) from error.__cause__
 

@@ -19,6 +19,17 @@ _JSON = AnyConverter()
 class NewerStateError(ValueError):
     """A newer release of the program has stored the state."""
 
+    def __init__(self, key: str, stored: int, known: int) -> None:
+        super().__init__(key, stored, known)
+
+    def __str__(self) -> str:
+        return self.text_for("its owner's handler")
+
+    def text_for(self, reader: str) -> str:
+        key, stored, known = self.args
+        problem = f"the state of {dump_tree(key)} has version {stored}, but {reader} has version {known}"
+        return f"{problem}: roll out the service of version {stored}"
+
 
 class StateVersions:
     """Raises TypeError and ValueError for wrong options."""
@@ -43,8 +54,7 @@ class StateVersions:
         if version == self.version:
             return stored
         if version > self.version or self._migrate is None:
-            problem = f"the state of {dump_tree(key)} has version {version}, but its owner's handler has version"
-            raise NewerStateError(f"{problem} {self.version}: roll out the service of version {version}")
+            raise NewerStateError(key, version, self.version)
         failure = f"the state of {key!r} cannot be migrated from version {version}, since"
         try:
             migrated = self._migrate(stored, version)

@@ -5,7 +5,7 @@ export const LATE_CAUSES = {
   "no-owner":
     "no node owns their keys: start a service with these actors, or see `hedgerow doctor`",
   "no-handler":
-    "their owner has no handler for them: start its service with onAlarm for the prefix",
+    "their owner has no handler for them: start its service with the prefix's actor or onAlarm, in the states' version",
   "older-owner": "their owner has a release before 0.6.0: update that node",
   unreachable: "their owner does not respond: check that node and the network",
   error: "their owner cannot read or store them: see the error",

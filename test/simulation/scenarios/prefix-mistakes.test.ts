@@ -27,7 +27,7 @@ test("without a service, a message names the handler of its key, and Attach name
   expect(story.errorOf("move")?.message).toContain(
     'a service with actors or keyStates for "games/"',
   );
-  expect(story.errorOf("move", "other")?.message).toContain("a service with onKey");
+  expect(story.errorOf("move", "other")?.message).toContain("a service with actors or onKey");
   expect(() => attachWith(story.client, "game/")).toThrow('the cluster has "games/"');
 });
 

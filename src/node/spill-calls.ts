@@ -18,13 +18,8 @@ import { LoadedSegments } from "../spill/handles/loaded-segments.ts";
 import type { LocalSpillStore } from "../spill/local-spill-store.ts";
 import type { Spill } from "../spill/spill.ts";
 import type { CallForwarder } from "./call-forwarder.ts";
-import {
-  differenceInWords,
-  fetchResponseOf,
-  limitsFromWire,
-  openSpill,
-  statusToWire,
-} from "./spill-wire.ts";
+import { differenceInWords, openSpill } from "./open-spill.ts";
+import { fetchResponseOf, limitsFromWire, statusToWire } from "./spill-wire.ts";
 
 const { spillOpen, spillFind, spillAppend, spillFetch, spillFree } = HedgerowService.method;
 

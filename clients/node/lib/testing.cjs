@@ -578,17 +578,17 @@ function pathText(path) {
 var utf8 = new TextDecoder("utf-8", { fatal: true });
 var NO_ARGUMENTS = [];
 function dispatcherOf(methods) {
-  const byName = new Map(Object.entries(methods).map(([name, method]) => [name, dispatchOf(name, method)]));
+  const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
   return (state, data, step) => {
     const { method, args } = decodeCall(data);
-    const dispatch = byName.get(method);
-    if (dispatch !== undefined)
-      return dispatch(state, step, args);
+    const run = byName.get(method);
+    if (run !== undefined)
+      return run(state, step, args);
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
 }
-function dispatchOf(name, method) {
+function runnerOf(name, method) {
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
   const encode = (result) => faithfulJson(result ?? null, fail);
@@ -614,13 +614,13 @@ function decodeCall(data) {
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
   }
   if (args.some(mayBeRounded))
-    checkIntegers(text, call, invalidCall, "args");
+    checkIntegers(text, call, invalidCallError, "args");
   return { method, args };
 }
 function mayBeRounded(value) {
   return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";
 }
-function invalidCall(problem) {
+function invalidCallError(problem) {
   return new Rejected(INVALID_CALL, `the call ${problem}`);
 }
 function textOrNull(data) {
@@ -641,8 +641,8 @@ function versionOfFields(state) {
   const version = state?.[VERSION_FIELD];
   return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
 }
-function newerStateError(key, stored, handler) {
-  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but its owner's handler has version ${handler}`;
+function newerStateError(key, stored, known, reader = "its owner's handler") {
+  const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but ${reader} has version ${known}`;
   return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
 }
 
@@ -667,7 +667,7 @@ class StateJson {
     this.#migrate = migrate;
     this.version = version;
   }
-  decode(key, stored, warnings) {
+  decode(key, stored, warnings, reader) {
     if (stored === null)
       return JSON.parse(this.#initial);
     const fail = (problem) => stateError("the stored state", key, problem);
@@ -676,7 +676,7 @@ class StateJson {
       throw fail(`is no JSON object: ${REPAIR_FIX}`);
     const version = versionOfFields(state);
     if (version > this.version)
-      throw newerStateError(key, version, this.version);
+      throw newerStateError(key, version, this.version, reader);
     checkIntegers(stored, state, fail);
     if (VERSION_FIELD in state)
       delete state[VERSION_FIELD];
@@ -689,7 +689,7 @@ class StateJson {
     if (warnings && (this.initialFields === "all" || !isComplete)) {
       for (const name in state) {
         if (!this.#names.has(name))
-          warnings.unknownField(key, pathText([name]));
+          warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
@@ -716,7 +716,7 @@ class StateJson {
   }
   encodeChanged(key, state, before, warnings) {
     const fail = (problem) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail, (field) => warnings?.lostProperty(key, field));
+    const json = faithfulJson(state, fail, (field) => warnings?.warnOfLostProperty(key, field));
     if (json === before)
       return;
     if (VERSION_FIELD in state)
@@ -990,11 +990,11 @@ class FieldWarnings {
     this.prefix = prefix;
     this.logger = logger;
   }
-  unknownField(key, field) {
+  warnOfUnknownField(key, field) {
     const fix = "add it there, or after a rename or removal declare a version and migrate";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
   }
-  lostProperty(key, field) {
+  warnOfLostProperty(key, field) {
     const problem = "a step has given an array a named property, which is not stored";
     this.#warn(key, field, `${problem}: use an object for this field`);
   }

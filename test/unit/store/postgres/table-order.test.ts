@@ -14,7 +14,7 @@ import { LateRelay } from "../../../kit/postgres/late-relay.ts";
 import { hashOf, releasedAppend } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
-import { realTimeTests, within } from "../../../kit/real-time.ts";
+import { MAX_RUNS, realTimeTests, untilConclusive, within } from "../../../kit/real-time.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 import { openTables } from "./kit.ts";
 import { ChangeReader, openAt, ReleasedDatabase, runLoops, TABLES } from "./released-kit.ts";
@@ -105,10 +105,13 @@ describeWithPostgres("transfers and a reader of changes, beside writers of forme
   );
 
   test("control: without the trigger, the sum breaks and versions are missed", async () => {
-    const found = await runBank(`DROP TRIGGER stamp ON logtable_keys;
-      SELECT setval('logtable_clock', last_value + ${HOUR}) FROM logtable_clock`);
-    expect(found.lostMoney).not.toBe(0);
-    expect(found.missed).toBeGreaterThan(0);
+    // The sum breaks only if a deposit comes between a transfer's check and its write.
+    await untilConclusive(MAX_RUNS, async () => {
+      const found = await runBank(`DROP TRIGGER stamp ON logtable_keys;
+        SELECT setval('logtable_clock', last_value + ${HOUR}) FROM logtable_clock`);
+      expect(found.missed).toBeGreaterThan(0);
+      return found.lostMoney !== 0;
+    });
   }, 600_000);
 });
 

@@ -13,8 +13,8 @@ import { isUnknownRoute } from "../older-releases/link-fallback.ts";
 import type { RequestSender } from "../peer-session.ts";
 import { type PeerResponse, replyError } from "../reply-error.ts";
 import { OutgoingCalls } from "./calls.ts";
-import { linkClosedError } from "./frames.ts";
 import type { StreamLimits } from "./limits.ts";
+import { linkClosedError } from "./link-reader.ts";
 import { Link } from "./link.ts";
 import { CARRY_PATH, LINK_PATH, STREAM_TYPE } from "./server.ts";
 

@@ -5,14 +5,8 @@ import {
   type StreamFrame,
   StreamFrameSchema,
 } from "../../gen/hedgerow/v1/peer_pb.ts";
-import {
-  END_OF_STREAM_FLAG,
-  EnvelopeReader,
-  HEADER_BYTES,
-  type Header,
-  writeHeader,
-} from "../../rpc/envelopes.ts";
-import { ENVELOPE_BYTES, MAX_ENVELOPE_BYTES } from "./limits.ts";
+import { HEADER_BYTES, writeHeader } from "../../rpc/envelopes.ts";
+import { ENVELOPE_BYTES } from "./limits.ts";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { HedgerowError } from "../../errors.ts";
 
@@ -29,6 +23,7 @@ const ID = (1 << 3) | 0;
 const METHOD = (2 << 3) | 0;
 const TIMEOUT_MS = (3 << 3) | 0;
 const MESSAGE = (4 << 3) | 2;
+const TOTAL_BYTES = (10 << 3) | 0;
 
 export const NO_BYTES: Uint8Array = new Uint8Array();
 
@@ -307,7 +302,7 @@ export interface FrameSink {
   onMessage(stream: number, data: Uint8Array): void;
   /** Receives the fields of a frame other than its messages. */
   onFrame(frame: StreamFrame): void;
-  /** The frame's message is a view of the envelope. Default: calls are ignored. */
+  /** The frame's message is a view of the envelope. A part is valid only during this call. Default: calls are ignored. */
   onCall?(frame: ReceivedCallFrame): void;
 }
 
@@ -333,6 +328,12 @@ export class WireReader {
       return value >>> 0;
     }
     return null;
+  }
+
+  /** Reads a length. Returns whether that many bytes reach exactly to the position `end`. */
+  readLengthUpTo(end: number): boolean {
+    const length = this.numberOrNull();
+    return length !== null && this.pos + length === end;
   }
 
   /** Reads a number in any form. Throws for malformed data, like the methods below. */
@@ -385,24 +386,39 @@ export function readFrames(bytes: Uint8Array, sink: FrameSink): void {
   }
 }
 
-/** Maximum bytes before the data of a message that has its own envelope. */
-const MAX_HEAD_BYTES = 24;
+/** Bytes of an envelope that `readHead` needs. A longer head, as with a method's name or a trace, is not recognized. */
+export const MAX_HEAD_BYTES = 40;
 
-/** Decodes the head of an envelope with one message: its stream, and where its data starts. Otherwise null. */
-export function readHead(
-  first: Uint8Array,
-  envelopeBytes: number,
-): { readonly stream: number; readonly at: number } | null {
+/** The start of an envelope with one stream's message, or with one part of a call. The data follows from `at` to the end. */
+export type Head =
+  | { readonly at: number; readonly stream: number }
+  | { readonly at: number; readonly call: ReceivedCallFrame };
+
+/** Returns null for any other envelope. A malformed one is rejected later, when it is complete. */
+export function readHead(first: Uint8Array, envelopeBytes: number): Head | null {
   const reader = new WireReader(first);
-  try {
-    if (reader.number() !== FRAMES || reader.number() + reader.pos !== envelopeBytes) return null;
-    if (reader.number() !== STREAM) return null;
-    const stream = reader.number();
-    if (reader.number() !== MESSAGES || reader.number() + reader.pos !== envelopeBytes) return null;
-    return { stream, at: reader.pos };
-  } catch {
-    return null; // incomplete or malformed: the complete envelope is checked later
+  const tag = reader.numberOrNull();
+  if (!reader.readLengthUpTo(envelopeBytes)) return null;
+  if (tag === CALLS) return readCallHead(reader, envelopeBytes);
+  if (tag !== FRAMES || reader.numberOrNull() !== STREAM) return null;
+  const stream = reader.numberOrNull();
+  if (stream === null || reader.numberOrNull() !== MESSAGES) return null;
+  return reader.readLengthUpTo(envelopeBytes) ? { at: reader.pos, stream } : null;
+}
+
+function readCallHead(reader: WireReader, envelopeBytes: number): Head | null {
+  const call = { id: 0, method: 0, timeoutMs: 0, totalBytes: 0, message: NO_BYTES };
+  for (let tag = reader.numberOrNull(); tag !== MESSAGE; tag = reader.numberOrNull()) {
+    const value = reader.numberOrNull();
+    if (value === null) return null;
+    if (tag === ID) call.id = value;
+    else if (tag === METHOD) call.method = value;
+    else if (tag === TIMEOUT_MS) call.timeoutMs = value;
+    else if (tag === TOTAL_BYTES) call.totalBytes = value;
+    else return null;
   }
+  const isPart = call.totalBytes > 0 && reader.readLengthUpTo(envelopeBytes);
+  return isPart ? { at: reader.pos, call } : null;
 }
 
 /** Most frames only contain messages of one stream. They are decoded without creating other objects. */
@@ -442,104 +458,8 @@ function readCall(reader: WireReader, bytes: Uint8Array, end: number): ReceivedC
 }
 
 /** Returns the view, or a copy if the view would keep much more memory (`heldBytes`). */
-function ownOf(view: Uint8Array, heldBytes: number): Uint8Array {
+export function ownOf(view: Uint8Array, heldBytes: number): Uint8Array {
   return view.length < Math.max(COPIED_BYTES, heldBytes * COPIED_PART)
     ? Uint8Array.prototype.slice.call(view) // the method of a Buffer would not copy
     : view;
-}
-
-/** Minimum size of a message that is read in parts. Only for streams of bytes. */
-const PARTED_BYTES = 32 * 1024;
-/** Minimum size of a part, except the last. Smaller pieces are joined first. */
-const GATHERED_BYTES = 16 * 1024;
-
-export interface LinkSink extends FrameSink {
-  /** Whether a message of `bytes` bytes is read in parts. */
-  beginsParts(stream: number, bytes: number): boolean;
-  /** Whether the memory of parts can be reused at once. */
-  consumesAtOnce(stream: number): boolean;
-  onPart(stream: number, data: Uint8Array): void;
-  /** Called after each complete envelope. */
-  onEnvelope(): void;
-}
-
-/** Reads the data of a link. The data may be cut anywhere. */
-export class LinkReader {
-  readonly #envelopes = new EnvelopeReader(MAX_ENVELOPE_BYTES);
-  /** Stream of the message that is being read in parts, and its missing bytes. */
-  #stream = 0;
-  #left = 0;
-  /** The incomplete envelope, if it must be read as a whole. */
-  #whole: Header | null = null;
-  /** Whether memory of the pushed bytes is still in use. */
-  #keeps = false;
-
-  constructor(
-    /** The other side, for errors. */
-    private readonly peer: string,
-    private readonly sink: LinkSink,
-  ) {}
-
-  /** Whether all received envelopes were complete. */
-  get isBetweenEnvelopes(): boolean {
-    return this.#envelopes.empty;
-  }
-
-  /** Returns whether the memory of `bytes` can be reused. Throws for malformed data and at the connection's end. */
-  push(bytes: Uint8Array): boolean {
-    this.#keeps = false;
-    this.#envelopes.push(bytes);
-    while (this.#left > 0 ? this.#readPart() : this.#readEnvelope());
-    return !this.#keeps && this.#envelopes.unread === 0;
-  }
-
-  /** Returns false if more data must arrive first. */
-  #readEnvelope(): boolean {
-    const next = this.#envelopes.next();
-    if (next === null) return this.#beginParts();
-    if (next.flags === END_OF_STREAM_FLAG) throw linkClosedError(this.peer);
-    if (next.flags !== 0) throw unknownEnvelopeError();
-    this.#keeps = true;
-    readFrames(next.data, this.sink);
-    this.sink.onEnvelope();
-    return true;
-  }
-
-  /** Whether the incomplete envelope is a large message that is read in parts. */
-  #beginParts(): boolean {
-    const { coming } = this.#envelopes;
-    if (coming === null || coming === this.#whole) return false;
-    if (coming.flags !== 0 || coming.length < PARTED_BYTES) return false;
-    const first = this.#envelopes.peek(MAX_HEAD_BYTES);
-    if (first.length < MAX_HEAD_BYTES) return false;
-    const head = readHead(first, coming.length);
-    if (head === null || !this.sink.beginsParts(head.stream, coming.length - head.at)) {
-      this.#whole = coming;
-      return false;
-    }
-    this.#stream = head.stream;
-    this.#left = coming.length - head.at;
-    for (let at = 0; at < head.at;) at += this.#envelopes.part(1, head.at - at)?.length ?? head.at;
-    return true;
-  }
-
-  #readPart(): boolean {
-    const consumesAtOnce = this.sink.consumesAtOnce(this.#stream);
-    const least = consumesAtOnce ? 1 : Math.min(GATHERED_BYTES, this.#left);
-    const part = this.#envelopes.part(least, this.#left);
-    if (part === null) return false;
-    this.#left -= part.length;
-    if (!consumesAtOnce) this.#keeps = true;
-    this.sink.onPart(this.#stream, consumesAtOnce ? part : ownOf(part, part.buffer.byteLength));
-    if (this.#left === 0) this.sink.onEnvelope();
-    return true;
-  }
-}
-
-function unknownEnvelopeError(): HedgerowError {
-  return new HedgerowError("invalid_argument", "an envelope with unknown flags");
-}
-
-export function linkClosedError(peer: string): HedgerowError {
-  return new HedgerowError("outcome_unknown", `${peer} closed the link`);
 }

@@ -7,8 +7,6 @@ import {
   type CallFrameFields,
   type CallMessage,
   FrameWriter,
-  LinkReader,
-  type LinkSink,
   type Outgoing,
   type ReceivedCallFrame,
 } from "./frames.ts";
@@ -28,6 +26,7 @@ import {
   MAX_UNSENT_BYTES,
   MISSED_HEARTBEATS,
 } from "./limits.ts";
+import { LinkReader, type LinkSink } from "./link-reader.ts";
 import { LinkStreams, type LinkStreamsOptions, type StreamsHost } from "./link-streams.ts";
 
 /** Microtasks to wait for a producer's next message. That is enough if the producer does no I/O. */

@@ -14,8 +14,8 @@ import type { Traffic } from "../../rpc/traffic.ts";
 import { Deadlines } from "../../concurrency/deadlines.ts";
 import type { ClusterId } from "../cluster-id.ts";
 import { type CallService, IncomingCalls } from "./calls.ts";
-import { linkClosedError } from "./frames.ts";
 import { IDLE_MS, type StreamLimits } from "./limits.ts";
+import { linkClosedError } from "./link-reader.ts";
 import { Link } from "./link.ts";
 
 export const LINK_PATH = pathOf(PeerService.method.link);

@@ -7,9 +7,10 @@ import { envelope } from "../../../../src/rpc/envelopes.ts";
 import {
   copyOf,
   FrameWriter,
-  LinkReader,
-  type LinkSink,
+  NO_BYTES,
+  type ReceivedCallFrame,
 } from "../../../../src/peers/link/frames.ts";
+import { LinkReader, type LinkSink } from "../../../../src/peers/link/link-reader.ts";
 
 const KB = 1024;
 const MB = KB * KB;
@@ -200,3 +201,57 @@ test("received parts of a message are not copied again with each chunk", () => {
   expect(process.cpuUsage(before).user / 1e3).toBeLessThan(4_000); // otherwise 128 GB would be copied
   expect(told.messages[0]?.data.length).toBe(64 * MB);
 });
+
+/** Reads an envelope with a call's frame in chunks, and overwrites each chunk that the reader has released. */
+function readCall(data: Uint8Array, rare: object, sizes: readonly number[]) {
+  const writer = new FrameWriter();
+  writer.addCall(2 ** 30, 3, 10_000, { prefix: NO_BYTES, body: data, length: data.length }, rare);
+  const sent = copyOf(writer.take() ?? expect.unreachable());
+  const frames: ReceivedCallFrame[] = [];
+  const onCall = (frame: ReceivedCallFrame) =>
+    frames.push({ ...frame, message: new Uint8Array(frame.message) });
+  const reader = new LinkReader("a peer", Object.assign(new Told(), { onCall }));
+  let keptChunks = 0;
+  for (let at = 0, i = 0; at < sent.length; i++) {
+    const chunk = sent.subarray(at, at + (sizes[i % sizes.length] as number));
+    at += chunk.length;
+    if (reader.push(chunk)) chunk.fill(0);
+    else keptChunks++;
+  }
+  expect(reader.isBetweenEnvelopes).toBe(true);
+  expect(Buffer.concat(frames.map(({ message }) => message)).equals(data)).toBe(true);
+  return { frames, keptChunks };
+}
+
+test("a call's part arrives unchanged in any chunks, and only its end has the method", () => {
+  const size = fc.constantFrom(1, 7, 39, 40, 44, 45, 46, 1_000, 16 * KB, 64 * KB, 512 * KB);
+  const length = fc.constantFrom(1, 32 * KB, 40 * KB, 128 * KB, 256 * KB);
+  fc.assert(
+    fc.property(length, fc.array(size, { minLength: 1, maxLength: 10 }), (bytes, sizes) => {
+      const { frames } = readCall(messageOf(0, bytes).data, { totalBytes: MB }, sizes);
+      expect(frames.length).toBeLessThan(bytes / 512 + 1);
+      expect(frames.pop()).toMatchObject({
+        id: 2 ** 30,
+        method: 3,
+        timeoutMs: 10_000,
+        totalBytes: MB,
+      });
+      for (const frame of frames)
+        expect(frame).toMatchObject({ id: 2 ** 30, method: 0, totalBytes: MB });
+    }),
+    { numRuns: 60 },
+  );
+});
+
+test("the chunks of a call's part are released at once", () => {
+  const { data } = messageOf(0, 256 * KB);
+  expect(readCall(data, { totalBytes: MB }, [64 * KB]).keptChunks).toBe(0);
+});
+
+test.each([{}, { totalBytes: MB, name: "/a" }, { totalBytes: MB, traceparent: "00-1-2-01" }])(
+  "a whole message, and a part with other fields, arrive as one frame: %j",
+  (rare) => {
+    const { frames } = readCall(messageOf(0, 256 * KB).data, rare, [64 * KB]);
+    expect(frames).toMatchObject([{ method: 3, ...rare }]);
+  },
+);

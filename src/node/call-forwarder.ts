@@ -7,7 +7,7 @@ import type {
 import { HedgerowError } from "../errors.ts";
 import { ForwardService } from "../gen/hedgerow/v1/forward_pb.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";
-import { decodeAndKeep, encodeKept } from "../rpc/kept-encoding.ts";
+import { decodeAndKeep, encodeKept, freeKept } from "../rpc/kept-encoding.ts";
 import {
   type Address,
   type PeerHandler,
@@ -102,6 +102,7 @@ export class CallForwarder {
     const wrapped = { method: method.name, data: encodeKept(method.input, request) };
     try {
       const { data } = await peers.unary(address, forwardCall, wrapped, options);
+      freeKept(request); // only a response shows that the link has sent all of it
       return decodeAndKeep(method.output, data);
     } catch (error) {
       // An older release issues no ids, so it has replaced the id's process.

@@ -11,6 +11,7 @@ import { currentTraceHeaders } from "../observe/trace-context.ts";
 import type { Address } from "../rpc/port.ts";
 import type { MethodTraffic } from "../rpc/traffic.ts";
 import { onAbort } from "../runtime/abort.ts";
+import { isAloneInBuffer } from "../runtime/free-buffer.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { type CallMessage, NO_BYTES, ZERO_COPY_BYTES } from "./link/frames.ts";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
@@ -140,9 +141,6 @@ export function canceledError(what: string, signal: AbortSignal): HedgerowError 
 
 // Encodes and decodes the requests and replies of calls, and avoids copies of large ones.
 
-/** Maximum bytes beside a large `data` in its buffer, for the other fields of its message. */
-const OTHER_FIELDS_BYTES = 1024;
-
 /** Encodes a request or reply. A large field `data` is not copied, and must not change until the call has ended. */
 export function encodeCallMessage<T extends DescMessage>(
   schema: T,
@@ -181,6 +179,6 @@ export function decodeCallMessage<T extends DescMessage>(
 
 function ownBytes(view: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = view;
-  const isAlone = length >= ZERO_COPY_BYTES && buffer.byteLength - length < OTHER_FIELDS_BYTES;
+  const isAlone = length >= ZERO_COPY_BYTES && isAloneInBuffer(view);
   return isAlone ? new Uint8Array(buffer, byteOffset, length) : new Uint8Array(view);
 }

@@ -1,5 +1,5 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { freeBufferPart } from "../runtime/free-buffer.ts";
+import { freeLargeMessage } from "../runtime/free-buffer.ts";
 import { decodeFast, encodeFast } from "./plain-codec.ts";
 import { MAX_PLAIN_BYTES } from "./plain-writer.ts";
 
@@ -31,5 +31,5 @@ export function encodeKept<T extends DescMessage>(
  */
 export function freeKept(message: object): void {
   const bytes = encodings.get(message);
-  if (bytes !== undefined) freeBufferPart(bytes);
+  if (bytes !== undefined) freeLargeMessage(bytes);
 }

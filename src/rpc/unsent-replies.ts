@@ -2,7 +2,7 @@ import { createContextKey, type HandlerContext } from "@connectrpc/connect";
 import { HedgerowError } from "../errors.ts";
 import type { ClientMemory } from "../concurrency/client-memory.ts";
 import { WaitingList } from "../concurrency/waiting-list.ts";
-import { freeBufferPart } from "../runtime/free-buffer.ts";
+import { freeLargeMessage } from "../runtime/free-buffer.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
 
@@ -352,7 +352,7 @@ export class ReplyReservation {
           const isLast = left.length <= PIECE_BYTES;
           const piece =
             left === reply && isLast ? left : new Uint8Array(left.subarray(0, PIECE_BYTES));
-          if (isLast && piece !== reply) freeBufferPart(reply);
+          if (isLast && piece !== reply) freeLargeMessage(reply);
           rest = isLast ? null : left.subarray(PIECE_BYTES);
           sent = piece.length;
           controller.enqueue(piece);

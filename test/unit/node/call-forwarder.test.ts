@@ -9,6 +9,7 @@ import { silentLogger } from "../../../src/observe/logger.ts";
 import { ClusterId } from "../../../src/peers/cluster-id.ts";
 import { startPeerListener } from "../../../src/peers/listener.ts";
 import { connectPeers } from "../../../src/peers/peer-clients.ts";
+import { decodeAndKeep } from "../../../src/rpc/kept-encoding.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../../src/rpc/limits.ts";
 import type { PeerHandler, ServedCall } from "../../../src/rpc/port.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
@@ -49,7 +50,7 @@ function member(handle: Handler = async ({ data }) => ({ data }), { isOlder = fa
   });
   const call = (key: string, served: ServedCall = PATIENT, data = new Uint8Array()) =>
     route.handle(create(method.input, { key, data }), served) as Promise<{ data: Uint8Array }>;
-  return { self, id: forwarder.newId(), forwarder, others, left, call };
+  return { self, id: forwarder.newId(), forwarder, others, left, call, route };
 }
 
 /** A member that lists an owner. */
@@ -65,6 +66,24 @@ test("the largest message of any node passes in both directions, whatever the li
   const { data } = await entryTo(owner).call(owner.id, PATIENT, sent);
   expect(Buffer.compare(data, sent)).toBe(0);
 }, 60_000);
+
+test("a large request is freed after its response, and not after a failure", async () => {
+  const data = new Uint8Array(2 ** 20).fill(7);
+  const isFreedAfter = async (handle: Handler) => {
+    const owner = member(handle);
+    const body = new Uint8Array(
+      toBinary(method.input, create(method.input, { key: owner.id, data })),
+    );
+    await Promise.allSettled([
+      entryTo(owner).route.handle(decodeAndKeep(method.input, body), PATIENT),
+    ]);
+    return body.buffer.detached;
+  };
+  expect(await isFreedAfter(async () => ({}))).toBe(true);
+  expect(await isFreedAfter(() => Promise.reject(new HedgerowError("timeout", "late")))).toBe(
+    false,
+  );
+});
 
 test("an id that names this node, or no node, is served here", async () => {
   const owner = member();

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
+import { ForwardCallRequestSchema } from "../../../src/gen/hedgerow/v1/forward_pb.ts";
 import { SpillAppendRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { encode } from "../../../src/rpc/codec.ts";
+import { decode, encode } from "../../../src/rpc/codec.ts";
 import { decodeAndKeep, freeKept } from "../../../src/rpc/kept-encoding.ts";
 
 const values = new Uint8Array(100_000).fill(7);
@@ -12,10 +13,17 @@ test("a large message that has its buffer to itself is freed", () => {
   expect(body.buffer.detached).toBe(true);
 });
 
+test("a forwarded message is freed with the message that carried it", () => {
+  const body = new Uint8Array(
+    encode(ForwardCallRequestSchema, { method: "SpillAppend", data: encoded }),
+  );
+  freeKept(decodeAndKeep(SpillAppendRequestSchema, decode(ForwardCallRequestSchema, body).data));
+  expect(body.buffer.detached).toBe(true);
+});
+
 test("a message that shares its buffer is not freed", () => {
-  const received = new Uint8Array(encoded.length + 1);
-  received.set(encoded);
-  const message = decodeAndKeep(SpillAppendRequestSchema, received.subarray(0, -1));
+  const received = Buffer.concat([encoded, encoded]);
+  const message = decodeAndKeep(SpillAppendRequestSchema, received.subarray(encoded.length));
   freeKept(message);
   expect(message.records?.values).toEqual(values);
 });

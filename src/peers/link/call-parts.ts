@@ -1,12 +1,13 @@
 import { HedgerowError } from "../../errors.ts";
 import { MAX_FORWARDED_BYTES } from "../../rpc/limits.ts";
-import { type CallMessage, NO_BYTES, type ReceivedCallFrame, ZERO_COPY_BYTES } from "./frames.ts";
+import { type CallMessage, NO_BYTES, type ReceivedCallFrame } from "./frames.ts";
 import type { Link } from "./link.ts";
 
-const PART_BYTES = ZERO_COPY_BYTES;
+/** Bun needs a third more CPU time to send a response in pieces of half this size. */
+const PART_BYTES = 256 * 1024;
 /**
- * Maximum bytes of parts that the receiver has not confirmed. A small call waits behind at most these, in the system's
- * buffers and in the receiver's event loop.
+ * Unconfirmed bytes from which no further part is sent. A small call waits behind at most these and one part, in the
+ * system's buffers and in the receiver's event loop.
  */
 const WINDOW_BYTES = 512 * 1024;
 

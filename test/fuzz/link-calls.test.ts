@@ -5,8 +5,9 @@ import { Deadlines } from "../../src/concurrency/deadlines.ts";
 import { type CallFrameSchema, LinkRequestSchema } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { Call, encodeCallMessage } from "../../src/peers/call.ts";
 import { IncomingCalls, OutgoingCalls } from "../../src/peers/link/calls.ts";
+import { copyOf, FrameWriter, NO_BYTES } from "../../src/peers/link/frames.ts";
 import { Link } from "../../src/peers/link/link.ts";
-import { envelope } from "../../src/rpc/envelopes.ts";
+import { envelope, HEADER_BYTES } from "../../src/rpc/envelopes.ts";
 import { pathOf } from "../../src/rpc/server.ts";
 import { MethodTraffic } from "../../src/rpc/traffic.ts";
 import { ManualClock } from "../kit/manual-clock.ts";
@@ -38,12 +39,30 @@ function randomFrame(prng: Prng, id: number): MessageInitShape<typeof CallFrameS
   };
 }
 
+/** An envelope with a large part, in the form that is read in pieces. Its head may be damaged. */
+function largePart(prng: Prng, id: number): Uint8Array {
+  const writer = new FrameWriter();
+  const body = new Uint8Array(40_000);
+  const totalBytes = prng.pick([1, 20_000, 40_000, 80_000, 2 ** 31]);
+  writer.addCall(
+    id,
+    prng.int(2),
+    TIMEOUT_MS,
+    { prefix: NO_BYTES, body, length: body.length },
+    { totalBytes },
+  );
+  const bytes = copyOf(writer.take() ?? expect.unreachable());
+  if (prng.chance(0.5)) bytes.set(mutate(prng, bytes.subarray(HEADER_BYTES, 40)), HEADER_BYTES);
+  return bytes;
+}
+
 /** Sends odd and damaged frames, lets all deadlines pass, and ends the link. */
 async function sendOddFrames(prng: Prng, link: Link, clock: ManualClock): Promise<void> {
   for (let id = 1; id <= 10; id++) {
     const calls = [randomFrame(prng, id)];
     const valid = toBinary(LinkRequestSchema, create(LinkRequestSchema, { calls }));
-    const bytes = envelope(prng.chance(0.1) ? mutate(prng, valid) : valid);
+    const small = envelope(prng.chance(0.1) ? mutate(prng, valid) : valid);
+    const bytes = prng.chance(0.05) ? largePart(prng, id) : small;
     for (const chunk of chunksOf(prng, bytes)) link.receive(chunk);
     await null;
   }

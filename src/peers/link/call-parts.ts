@@ -3,10 +3,10 @@ import { MAX_FORWARDED_BYTES } from "../../rpc/limits.ts";
 import { type CallMessage, NO_BYTES, type ReceivedCallFrame } from "./frames.ts";
 import type { Link } from "./link.ts";
 
-/** Bun needs a third more CPU time to send a response in pieces of half this size. */
+/** Bytes of a part. With half this size, a large reply costs a third more CPU time. */
 const PART_BYTES = 256 * 1024;
 /**
- * Unconfirmed bytes from which no further part is sent. A small call waits behind at most these and one part, in the
+ * The sender pauses while this many bytes are unconfirmed. A small call waits behind at most these and one part, in the
  * system's buffers and in the receiver's event loop.
  */
 const WINDOW_BYTES = 512 * 1024;

@@ -302,7 +302,7 @@ export interface FrameSink {
   onMessage(stream: number, data: Uint8Array): void;
   /** Receives the fields of a frame other than its messages. */
   onFrame(frame: StreamFrame): void;
-  /** The frame's message is a view of the envelope. A part is valid only during this call. Default: calls are ignored. */
+  /** The frame's message is a view of the envelope. With `totalBytes` it is valid only until this returns. Default: calls are ignored. */
   onCall?(frame: ReceivedCallFrame): void;
 }
 
@@ -386,16 +386,19 @@ export function readFrames(bytes: Uint8Array, sink: FrameSink): void {
   }
 }
 
-/** Bytes of an envelope that `readHead` needs. A longer head, as with a method's name or a trace, is not recognized. */
-export const MAX_HEAD_BYTES = 40;
+/** Bytes at the start of an envelope that `readHead` needs. */
+export const ENVELOPE_HEAD_BYTES = 40;
 
 /** The start of an envelope with one stream's message, or with one part of a call. The data follows from `at` to the end. */
-export type Head =
+export type EnvelopeHead =
   | { readonly at: number; readonly stream: number }
   | { readonly at: number; readonly call: ReceivedCallFrame };
 
-/** Returns null for any other envelope. A malformed one is rejected later, when it is complete. */
-export function readHead(first: Uint8Array, envelopeBytes: number): Head | null {
+/**
+ * Decodes the head of an incomplete envelope. Returns null for an envelope of another form, such as a call's frame with a
+ * method's name or a trace. A malformed one is rejected later, when it is complete.
+ */
+export function readHead(first: Uint8Array, envelopeBytes: number): EnvelopeHead | null {
   const reader = new WireReader(first);
   const tag = reader.numberOrNull();
   if (!reader.readLengthUpTo(envelopeBytes)) return null;
@@ -406,7 +409,7 @@ export function readHead(first: Uint8Array, envelopeBytes: number): Head | null 
   return reader.readLengthUpTo(envelopeBytes) ? { at: reader.pos, stream } : null;
 }
 
-function readCallHead(reader: WireReader, envelopeBytes: number): Head | null {
+function readCallHead(reader: WireReader, envelopeBytes: number): EnvelopeHead | null {
   const call = { id: 0, method: 0, timeoutMs: 0, totalBytes: 0, message: NO_BYTES };
   for (let tag = reader.numberOrNull(); tag !== MESSAGE; tag = reader.numberOrNull()) {
     const value = reader.numberOrNull();
@@ -417,7 +420,8 @@ function readCallHead(reader: WireReader, envelopeBytes: number): Head | null {
     else if (tag === TOTAL_BYTES) call.totalBytes = value;
     else return null;
   }
-  const isPart = call.totalBytes > 0 && reader.readLengthUpTo(envelopeBytes);
+  const isPart =
+    reader.readLengthUpTo(envelopeBytes) && envelopeBytes - reader.pos <= call.totalBytes;
   return isPart ? { at: reader.pos, call } : null;
 }
 

@@ -2,8 +2,8 @@ import { HedgerowError } from "../../errors.ts";
 import { END_OF_STREAM_FLAG, EnvelopeReader, type Header } from "../../rpc/envelopes.ts";
 import {
   type FrameSink,
-  type Head,
-  MAX_HEAD_BYTES,
+  type EnvelopeHead,
+  ENVELOPE_HEAD_BYTES,
   ownOf,
   readFrames,
   readHead,
@@ -11,9 +11,9 @@ import {
 } from "./frames.ts";
 import { MAX_ENVELOPE_BYTES } from "./limits.ts";
 
-/** Minimum size of an envelope that is read in parts: a message in a stream of bytes, or a part of a call. */
-const PARTED_BYTES = 32 * 1024;
-/** Minimum size of a part, except the last. Smaller pieces are joined first. */
+/** Minimum size of an envelope that is passed on in pieces: one of a stream of bytes, or with a part of a call. */
+const MIN_PIECEWISE_BYTES = 32 * 1024;
+/** Minimum size of a piece, except the last. Smaller chunks are joined first. */
 const GATHERED_BYTES = 16 * 1024;
 
 export interface LinkSink extends FrameSink {
@@ -29,8 +29,8 @@ export interface LinkSink extends FrameSink {
 /** Reads the data of a link. The data may be cut anywhere. */
 export class LinkReader {
   readonly #envelopes = new EnvelopeReader(MAX_ENVELOPE_BYTES);
-  /** Head of the envelope that is being read in parts, and its missing bytes. */
-  #head: Head | null = null;
+  /** Head of the envelope that is being read in pieces, and its missing bytes. */
+  #head: EnvelopeHead | null = null;
   #left = 0;
   /** The incomplete envelope, if it must be read as a whole. */
   #whole: Header | null = null;
@@ -52,14 +52,14 @@ export class LinkReader {
   push(bytes: Uint8Array): boolean {
     this.#keeps = false;
     this.#envelopes.push(bytes);
-    while (this.#head === null ? this.#readEnvelope() : this.#readPart(this.#head));
+    while (this.#head === null ? this.#readEnvelope() : this.#readPiece(this.#head));
     return !this.#keeps && this.#envelopes.unread === 0;
   }
 
   /** Returns false if more data must arrive first. */
   #readEnvelope(): boolean {
     const next = this.#envelopes.next();
-    if (next === null) return this.#beginParts();
+    if (next === null) return this.#beginPieces();
     if (next.flags === END_OF_STREAM_FLAG) throw linkClosedError(this.peer);
     if (next.flags !== 0) throw unknownEnvelopeError();
     this.#keeps = true;
@@ -68,18 +68,18 @@ export class LinkReader {
     return true;
   }
 
-  /** Whether the incomplete envelope is read in parts. */
-  #beginParts(): boolean {
+  /** Whether the incomplete envelope is read in pieces. */
+  #beginPieces(): boolean {
     const { coming } = this.#envelopes;
     if (coming === null || coming === this.#whole) return false;
-    if (coming.flags !== 0 || coming.length < PARTED_BYTES) return false;
-    const first = this.#envelopes.peek(MAX_HEAD_BYTES);
-    if (first.length < MAX_HEAD_BYTES) return false;
+    if (coming.flags !== 0 || coming.length < MIN_PIECEWISE_BYTES) return false;
+    const first = this.#envelopes.peek(ENVELOPE_HEAD_BYTES);
+    if (first.length < ENVELOPE_HEAD_BYTES) return false;
     const head = readHead(first, coming.length);
-    const isParted =
+    const isInPieces =
       head !== null &&
       ("call" in head || this.sink.beginsParts(head.stream, coming.length - head.at));
-    if (!isParted) {
+    if (!isInPieces) {
       this.#whole = coming;
       return false;
     }
@@ -90,9 +90,9 @@ export class LinkReader {
   }
 
   /** Returns false if more data must arrive first. */
-  #readPart(head: Head): boolean {
+  #readPiece(head: EnvelopeHead): boolean {
     const isRead =
-      "call" in head ? this.#readCallPart(head.call) : this.#readStreamPart(head.stream);
+      "call" in head ? this.#readCallPiece(head.call) : this.#readStreamPiece(head.stream);
     if (this.#left > 0) return isRead;
     this.#head = null;
     this.sink.onEnvelope();
@@ -100,28 +100,28 @@ export class LinkReader {
   }
 
   /** Passes the data on as if the sender had made smaller parts. That saves the copy which joins an envelope. */
-  #readCallPart(frame: ReceivedCallFrame): boolean {
-    const message = this.#takePart(GATHERED_BYTES);
+  #readCallPiece(frame: ReceivedCallFrame): boolean {
+    const message = this.#takePiece(GATHERED_BYTES);
     if (message === null) return false;
     const method = this.#left === 0 ? frame.method : 0; // only a request's last part has it
     this.sink.onCall?.({ ...frame, method, message });
     return true;
   }
 
-  #readStreamPart(stream: number): boolean {
+  #readStreamPiece(stream: number): boolean {
     const consumesAtOnce = this.sink.consumesAtOnce(stream);
-    const part = this.#takePart(consumesAtOnce ? 1 : GATHERED_BYTES);
-    if (part === null) return false;
+    const piece = this.#takePiece(consumesAtOnce ? 1 : GATHERED_BYTES);
+    if (piece === null) return false;
     if (!consumesAtOnce) this.#keeps = true;
-    this.sink.onPart(stream, consumesAtOnce ? part : ownOf(part, part.buffer.byteLength));
+    this.sink.onPart(stream, consumesAtOnce ? piece : ownOf(piece, piece.buffer.byteLength));
     return true;
   }
 
   /** Returns null until `least` bytes have arrived, or the rest of the envelope. */
-  #takePart(least: number): Uint8Array | null {
-    const part = this.#envelopes.part(Math.min(least, this.#left), this.#left);
-    this.#left -= part?.length ?? 0;
-    return part;
+  #takePiece(least: number): Uint8Array | null {
+    const piece = this.#envelopes.part(Math.min(least, this.#left), this.#left);
+    this.#left -= piece?.length ?? 0;
+    return piece;
   }
 }
 

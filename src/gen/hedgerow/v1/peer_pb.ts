@@ -831,7 +831,7 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
   totalBytes: number;
 
   /**
-   * Bytes of parts that have arrived. The other side sends up to 512 KiB ahead.
+   * Bytes of parts that have arrived. The other side pauses while 512 KiB are unconfirmed.
    *
    * @generated from field: uint32 credit = 11;
    */

@@ -7,10 +7,16 @@ import {
   LinkRequestSchema,
 } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
-import { encodeCallMessage } from "../../../../src/peers/call.ts";
+import { Call, encodeCallMessage } from "../../../../src/peers/call.ts";
 import { PeerEndpoint } from "../../../../src/peers/endpoint.ts";
-import { IncomingCalls } from "../../../../src/peers/link/calls.ts";
-import { copyOf, type ReceivedCallFrame, readFrames } from "../../../../src/peers/link/frames.ts";
+import { IncomingCalls, OutgoingCalls } from "../../../../src/peers/link/calls.ts";
+import {
+  copyOf,
+  FrameWriter,
+  NO_BYTES,
+  type ReceivedCallFrame,
+  readFrames,
+} from "../../../../src/peers/link/frames.ts";
 import { MAX_CALLS } from "../../../../src/peers/link/limits.ts";
 import { Link } from "../../../../src/peers/link/link.ts";
 import { decode, encode } from "../../../../src/rpc/codec.ts";
@@ -253,7 +259,7 @@ class Server {
 const LARGE = new Uint8Array(4 * MB);
 const largeOnRequest = deliverRoute(async ({ data }) => ({ data: data.length > 0 ? LARGE : data }));
 
-test("a small reply waits behind at most 512 KiB of large ones, which continue with the caller's credit", async () => {
+test("a small reply waits behind 512 KiB of unconfirmed large ones, which continue with the caller's credit", async () => {
   const server = new Server(largeOnRequest);
   void server.read();
   for (let i = 0; i < 10; i++) server.call("large");
@@ -262,6 +268,54 @@ test("a small reply waits behind at most 512 KiB of large ones, which continue w
   expect(server.receivedBytes).toBeLessThan(513 * KB);
   server.send({ credit: server.receivedBytes });
   await until("more parts arrive", () => server.receivedBytes >= MB);
+});
+
+test("a caller that leaves within a part of its reply confirms all bytes of that part", async () => {
+  const clock = new ManualClock();
+  const shared = { clock, logger: silentLogger, peer: "the test", maxCallBytes: MAX_CALL_BYTES };
+  const link = new Link(shared);
+  atEnd(() => link.cut(new HedgerowError("canceled", "the test is over")));
+  const calls = new OutgoingCalls(link, {
+    ...shared,
+    deadlines: new Deadlines(clock),
+    redirect() {},
+  });
+  calls.start();
+  const callee = { address: "a:1", clock, lastReplyAt: 0 };
+  const target = {
+    desc: deliver,
+    path: pathOf(deliver),
+    isContact: false,
+    traffic: new MethodTraffic(),
+  };
+  const caller = new AbortController();
+  const { promise, resolve, reject } = Promise.withResolvers();
+  const request = encodeCallMessage(deliver.input, {});
+  calls.add(new Call(callee, target, request, 60_000, caller.signal, resolve, reject));
+
+  const writer = new FrameWriter();
+  writer.addCall(
+    1,
+    0,
+    0,
+    { prefix: NO_BYTES, body: patterned(256 * KB), length: 256 * KB },
+    { totalBytes: MB },
+  );
+  const part = copyOf(writer.take() ?? expect.unreachable());
+  link.receive(part.subarray(0, 100 * KB));
+  caller.abort();
+  link.receive(part.subarray(100 * KB));
+  expect(await failureOf(promise)).toMatchObject({ code: "canceled" });
+
+  const credits: number[] = [];
+  const sent = copyOf((await link.next()) ?? expect.unreachable()).subarray(HEADER_BYTES);
+  readFrames(sent, {
+    onMessage() {},
+    onFrame() {},
+    onCall: ({ credit }) => credit && credits.push(credit),
+  });
+  expect(credits).toHaveLength(2);
+  expect(credits.reduce((sum, each) => sum + each)).toBe(256 * KB);
 });
 
 test("a caller with 256 MiB of unread replies is refused, until it leaves these calls", async () => {

@@ -248,8 +248,13 @@ test("the chunks of a call's part are released at once", () => {
   expect(readCall(data, { totalBytes: MB }, [64 * KB]).keptChunks).toBe(0);
 });
 
-test.each([{}, { totalBytes: MB, name: "/a" }, { totalBytes: MB, traceparent: "00-1-2-01" }])(
-  "a whole message, and a part with other fields, arrive as one frame: %j",
+test.each([
+  {},
+  { totalBytes: 128 * KB },
+  { totalBytes: MB, name: "/a" },
+  { totalBytes: MB, traceparent: "00-1-2-01" },
+])(
+  "a whole message, a part that exceeds its message, and one with other fields arrive as one frame: %j",
   (rare) => {
     const { frames } = readCall(messageOf(0, 256 * KB).data, rare, [64 * KB]);
     expect(frames).toMatchObject([{ method: 3, ...rare }]);

@@ -102,7 +102,7 @@ export class CallForwarder {
     const wrapped = { method: method.name, data: encodeKept(method.input, request) };
     try {
       const { data } = await peers.unary(address, forwardCall, wrapped, options);
-      freeKept(request); // only a response shows that the link has sent all of it
+      freeKept(request); // after a failure the link may still be sending it
       return decodeAndKeep(method.output, data);
     } catch (error) {
       // An older release issues no ids, so it has replaced the id's process.

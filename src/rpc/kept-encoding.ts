@@ -26,7 +26,7 @@ export function encodeKept<T extends DescMessage>(
 }
 
 /**
- * Frees the bytes that `decodeAndKeep` has kept, unless they share their memory. The message must not be used again. The next
+ * Frees the bytes that `decodeAndKeep` has kept, if they are alone in their buffer. The message must not be used again. The next
  * request then gets that memory, while new memory would cost a page fault for each 4 KiB.
  */
 export function freeKept(message: object): void {

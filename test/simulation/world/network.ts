@@ -207,7 +207,8 @@ export class Network {
         return;
       }
       const { input, output } = route.method as { input: DescMessage; output: DescMessage };
-      const work = (async () => route.handle(fromBinary(input, bytes), { timeoutMs }))();
+      // A handler may free its request, and a duplicate may follow.
+      const work = (async () => route.handle(fromBinary(input, bytes.slice()), { timeoutMs }))();
       work.then(
         (reply) =>
           machine.alive &&

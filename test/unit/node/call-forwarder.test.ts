@@ -67,7 +67,7 @@ test("the largest message of any node passes in both directions, whatever the li
   expect(Buffer.compare(data, sent)).toBe(0);
 }, 60_000);
 
-test("a large request is freed after its response, and not after a failure", async () => {
+test("a large request is freed after its success, and not after a failure", async () => {
   const data = new Uint8Array(2 ** 20).fill(7);
   const isFreedAfter = async (handle: Handler) => {
     const owner = member(handle);

@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { ForwardCallRequestSchema } from "../../../src/gen/hedgerow/v1/forward_pb.ts";
 import { SpillAppendRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { decode, encode } from "../../../src/rpc/codec.ts";
+import { decodeCallMessage } from "../../../src/peers/call.ts";
+import { encode } from "../../../src/rpc/codec.ts";
 import { decodeAndKeep, freeKept } from "../../../src/rpc/kept-encoding.ts";
 
-const values = new Uint8Array(100_000).fill(7);
+const values = new Uint8Array(200_000).fill(7);
 const encoded = encode(SpillAppendRequestSchema, { records: { values } });
 
 test("a large message that has its buffer to itself is freed", () => {
@@ -17,13 +18,15 @@ test("a forwarded message is freed with the message that carried it", () => {
   const body = new Uint8Array(
     encode(ForwardCallRequestSchema, { method: "SpillAppend", data: encoded }),
   );
-  freeKept(decodeAndKeep(SpillAppendRequestSchema, decode(ForwardCallRequestSchema, body).data));
+  freeKept(
+    decodeAndKeep(SpillAppendRequestSchema, decodeCallMessage(ForwardCallRequestSchema, body).data),
+  );
   expect(body.buffer.detached).toBe(true);
 });
 
-test("a message that shares its buffer is not freed", () => {
-  const received = Buffer.concat([encoded, encoded]);
-  const message = decodeAndKeep(SpillAppendRequestSchema, received.subarray(encoded.length));
+test("a message that shares its buffer with 1 KiB is not freed", () => {
+  const received = Buffer.concat([new Uint8Array(1024), encoded]);
+  const message = decodeAndKeep(SpillAppendRequestSchema, received.subarray(1024));
   freeKept(message);
   expect(message.records?.values).toEqual(values);
 });

@@ -230,3 +230,16 @@ test("a large body counts until it is read or canceled; a small one does not", a
   caller.abort();
   expect(a.connectionOf().unsent).toBe(0);
 });
+
+test.each([
+  [10, true],
+  [1_024, false],
+])(
+  "a reply of several pieces with %d other bytes in its buffer is freed after them: %p",
+  async (others, isFreed) => {
+    const reply = new Uint8Array(others + 600_000).fill(7).subarray(others);
+    const body = world().client("a").room().bodyOf(reply, new AbortController());
+    expect(await new Response(body).bytes()).toEqual(new Uint8Array(600_000).fill(7));
+    expect(reply.buffer.detached).toBe(isFreed);
+  },
+);

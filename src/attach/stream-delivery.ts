@@ -2,6 +2,7 @@ import type { StreamContext } from "../api/messages.ts";
 import { HedgerowError } from "../errors.ts";
 import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
+import { CUT_STREAM_FIX } from "../messaging/endpoint/read-responses.ts";
 import { StreamEndpoint } from "../messaging/endpoint/stream-endpoint.ts";
 import { RelayError } from "../messaging/relay-error.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
@@ -79,7 +80,7 @@ export class StreamDelivery {
 
   lostProcessError(): HedgerowError {
     const problem = `the attached process on ${this.parts.node.config.address} ended during the stream`;
-    const message = `${this.#callName}: ${problem}: check which messages took effect`;
+    const message = `${this.#callName}: ${problem}: ${CUT_STREAM_FIX}`;
     return new HedgerowError("outcome_unknown", message);
   }
 

@@ -14,6 +14,8 @@ import { SMALL_BATCH_BYTES } from "./written-messages.ts";
 /** Bytes of a part beside its messages, address and failure. */
 const PART_BYTES = 32;
 
+export const CUT_STREAM_FIX = "check which messages took effect";
+
 export type ReadResponse = MessageInitShape<typeof ReadStreamResponseSchema>;
 
 /** A message, or one member's reply to a stream to all members. */
@@ -164,5 +166,12 @@ export class ReadResponses {
 }
 
 function failureField(error: HedgerowError | null) {
-  return error === null ? {} : { failure: { code: error.code, message: error.message } };
+  return error === null ? {} : { failure: { code: error.code, message: textWithFix(error) } };
+}
+
+/** The errors of a broken link and of a stop name no fix, since they also end other work than streams. */
+function textWithFix({ code, message }: HedgerowError): string {
+  const isCut = code === "outcome_unknown" || code === "stopped";
+  if (!isCut || message.endsWith(CUT_STREAM_FIX)) return message;
+  return `the stream was cut (${message}): ${CUT_STREAM_FIX}`;
 }

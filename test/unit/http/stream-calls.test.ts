@@ -187,7 +187,9 @@ test("a stop waits for no poll: it fails the node's own streams, and a forwarded
   await clock.untilPolls(2);
 
   await stopping.listeners.http.drain();
-  expect(await ownReplies).toEqual([expect.stringMatching(/^stopped: /)]);
+  expect(await ownReplies).toEqual([
+    "stopped: the stream was cut (the node is stopping): check which messages took effect",
+  ]);
   expect(await forwarded).toStartWith("unavailable");
   await other.write(["after the stop"]);
   expect(textsOf(await leader.api.readStream(read))).toEqual(["after the stop"]);

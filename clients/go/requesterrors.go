@@ -56,7 +56,7 @@ func (e *endpoint) failure(ctx context.Context, err error) *Error {
 	var own *Error
 	isHedgerowError := errors.As(err, &own)
 	if hasEnded(ctx) && (!isHedgerowError || own.Code == ErrOutcomeUnknown) {
-		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs", e.url)
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs, or raise the timeout", e.url)
 	}
 	if isHedgerowError {
 		return own

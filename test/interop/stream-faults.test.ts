@@ -1,5 +1,6 @@
 // Faults in the middle of a stream between two clients.
 import { describe, expect, test } from "bun:test";
+import { until } from "../kit/wait.ts";
 import type { Node } from "../process/processes.ts";
 import { BulkDriver } from "./bulk-trial/bulk-driver.ts";
 import { PAIRS } from "./bulk-trial/drivers.ts";
@@ -47,8 +48,9 @@ const FAULTS: Fault[] = [
   },
   {
     name: "a step-down",
-    inject: async ({ leader }) =>
-      expect(await leader.call("StepDown", {})).toMatchObject({ ok: true }),
+    // Refused until the leader has heard of another node's process.
+    inject: ({ leader }) =>
+      until("the step-down", async () => (await leader.call("StepDown", {})).ok),
     senderCode: "not_leader",
   },
 ];

@@ -211,3 +211,17 @@ test("a call with a wrong number or size is refused, and changes nothing", async
   await pass();
   expect(textsOf(await read(1))).toEqual(["b"]);
 });
+
+test.each([
+  [
+    "outcome_unknown",
+    "a:1 closed the link",
+    "the stream was cut (a:1 closed the link): check which messages took effect",
+  ],
+  ["outcome_unknown", "the process ended: check which messages took effect", null],
+  ["handler_failed", "boom", null],
+] as const)("a cut with %s (%s) names its fix at most once", async (code, message, changed) => {
+  const { endpoint, read } = setUp();
+  endpoint.cut(new HedgerowError(code, message));
+  expect((await read(1)).failure).toMatchObject({ code, message: changed ?? message });
+});

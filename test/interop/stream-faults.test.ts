@@ -48,9 +48,15 @@ const FAULTS: Fault[] = [
   },
   {
     name: "a step-down",
-    // Refused until the leader has heard of another node's process.
-    inject: ({ leader }) =>
-      until("the step-down", async () => (await leader.call("StepDown", {})).ok),
+    inject: async ({ leader }) => {
+      const answer = await until("the leader has heard of another node's process", async () => {
+        const answer = await leader.call("StepDown", {});
+        return answer.ok || !answer.message.startsWith("no other member has a process")
+          ? answer
+          : null;
+      });
+      expect(answer).toMatchObject({ ok: true });
+    },
     senderCode: "not_leader",
   },
 ];

@@ -44,11 +44,13 @@ export const RELEASE_57A2479A = new Release("57a2479a");
 export const RELEASE_91C23CB3 = new Release("91c23cb3");
 /** Version 0.6.0. The first one with feeds, topics, states, alarms and intervals. */
 export const RELEASE_DD91C41B = new Release("dd91c41b");
-export const LAST_RELEASE = RELEASE_DD91C41B;
+/** Version 0.7.0. The first one with typed methods, versions of states, and the clients' streams and spill stores. */
+export const RELEASE_32E72245 = new Release("32e72245");
+export const LAST_RELEASE = RELEASE_32E72245;
 export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9];
 export const RELEASES_WITHOUT_BATCHES = [...RELEASES_WITHOUT_DELETES, RELEASE_57A2479A];
 export const RELEASES_WITHOUT_STATES = [...RELEASES_WITHOUT_BATCHES, RELEASE_91C23CB3];
-export const RELEASES_WITH_BATCHES = [RELEASE_91C23CB3, RELEASE_DD91C41B];
+export const RELEASES_WITH_BATCHES = [RELEASE_91C23CB3, RELEASE_DD91C41B, RELEASE_32E72245];
 export const RELEASES = [...RELEASES_WITHOUT_BATCHES, ...RELEASES_WITH_BATCHES];
 export const RELEASES_WITH_CLIENTS = [RELEASE_57A2479A, ...RELEASES_WITH_BATCHES];
 /** The releases whose nodes run beside today's nodes and clients. The gate has only the last release. */

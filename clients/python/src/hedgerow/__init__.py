@@ -148,7 +148,7 @@ else:
         return [*__all__, "__version__"]
 
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "ActorHandle",

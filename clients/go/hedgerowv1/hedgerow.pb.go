@@ -371,7 +371,8 @@ type HandlerGap struct {
 	// `keys`, `leadership` or `broadcasts`.
 	Role string `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The likely cause. `services`: two services share the cluster. `rollout`: the processes have differed for less than
-	// 15 minutes. `lasting`: they have differed for longer.
+	// 15 minutes. `lasting`: they have differed for longer. `prefix`: processes have a handler, and the cluster lacks
+	// its state prefix.
 	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Says which processes lack what. It names the first few, and counts the rest.
 	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
@@ -10922,8 +10923,11 @@ type AttachRequest struct {
 	//
 	// On a node without shards, Attach with such handlers fails with `not_supported`.
 	StateHandlers *StateHandlers `protobuf:"bytes,2,opt,name=state_handlers,json=stateHandlers,proto3" json:"state_handlers,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// True: Attach fails in neither case. The node serves the other handlers, and each of these once its prefix exists.
+	// Set it if no caller waits for the error. A node before 0.8.0 ignores it.
+	AllowsUnserved *bool `protobuf:"varint,3,opt,name=allows_unserved,json=allowsUnserved,proto3,oneof" json:"allows_unserved,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AttachRequest) Reset() {
@@ -10968,6 +10972,13 @@ func (x *AttachRequest) GetStateHandlers() *StateHandlers {
 		return x.StateHandlers
 	}
 	return nil
+}
+
+func (x *AttachRequest) GetAllowsUnserved() bool {
+	if x != nil && x.AllowsUnserved != nil {
+		return *x.AllowsUnserved
+	}
+	return false
 }
 
 type StateHandlers struct {
@@ -11406,7 +11417,9 @@ type RenewAttachmentResponse struct {
 	// Send the next request after this time at the latest.
 	RenewAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=renew_after,json=renewAfter,proto3" json:"renew_after,omitempty"`
 	// `host:port` of the leader's peer listener. Empty if the node knows no leader.
-	Leader        string `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
+	Leader string `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
+	// Problem and fix, while the node cannot serve some handlers of states. See AttachRequest.allows_unserved.
+	Unserved      *string `protobuf:"bytes,6,opt,name=unserved,proto3,oneof" json:"unserved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11472,6 +11485,13 @@ func (x *RenewAttachmentResponse) GetRenewAfter() *durationpb.Duration {
 func (x *RenewAttachmentResponse) GetLeader() string {
 	if x != nil {
 		return x.Leader
+	}
+	return ""
+}
+
+func (x *RenewAttachmentResponse) GetUnserved() string {
+	if x != nil && x.Unserved != nil {
+		return *x.Unserved
 	}
 	return ""
 }
@@ -13597,10 +13617,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fBatchedError\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x120\n" +
-	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"l\n" +
+	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"\xae\x01\n" +
 	"\rAttachRequest\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12A\n" +
-	"\x0estate_handlers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\"F\n" +
+	"\x0estate_handlers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\x12,\n" +
+	"\x0fallows_unserved\x18\x03 \x01(\bH\x00R\x0eallowsUnserved\x88\x01\x01B\x12\n" +
+	"\x10_allows_unserved\"F\n" +
 	"\rStateHandlers\x125\n" +
 	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xf3\x01\n" +
 	"\fStateHandler\x12\x16\n" +
@@ -13645,14 +13667,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n" +
 	"\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n" +
-	"\x14leader_keeps_failing\x18\x04 \x01(\bR\x12leaderKeepsFailing\"\x92\x02\n" +
+	"\x14leader_keeps_failing\x18\x04 \x01(\bR\x12leaderKeepsFailing\"\xc0\x02\n" +
 	"\x17RenewAttachmentResponse\x12'\n" +
 	"\x04held\x18\x01 \x01(\v2\x13.hedgerow.v1.GrantsR\x04held\x12<\n" +
 	"\fleader_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vleaderLease\x12<\n" +
 	"\fshards_lease\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vshardsLease\x12:\n" +
 	"\vrenew_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"renewAfter\x12\x16\n" +
-	"\x06leader\x18\x05 \x01(\tR\x06leader\"\xb4\x01\n" +
+	"\x06leader\x18\x05 \x01(\tR\x06leader\x12\x1f\n" +
+	"\bunserved\x18\x06 \x01(\tH\x00R\bunserved\x88\x01\x01B\v\n" +
+	"\t_unserved\"\xb4\x01\n" +
 	"\x06Grants\x12!\n" +
 	"\fleader_token\x18\x01 \x01(\tR\vleaderToken\x12G\n" +
 	"\fshard_tokens\x18\x02 \x03(\v2$.hedgerow.v1.Grants.ShardTokensEntryR\vshardTokens\x1a>\n" +
@@ -14469,8 +14493,10 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[173].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[174].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[177].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[184].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[185].OneofWrappers = []any{}

@@ -7,6 +7,7 @@ import {
 import { HedgerowError } from "../../errors.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { CallContext } from "../connect/call-context.ts";
+import { bearerToken } from "./access.ts";
 import type { TrustedProxies } from "./trusted-proxies.ts";
 
 /** Limits for concurrent calls and streams of clients. More fail with `overloaded`. */
@@ -62,7 +63,9 @@ export function clientOfCall(
   limits: IdentityLimits,
 ): string {
   const address = callerOf(call, limits);
-  return requiresTokens(limits) ? `${address} ${call.headers?.get("authorization")}` : address;
+  if (!requiresTokens(limits)) return address;
+  // Not the header itself, which has many spellings for one token.
+  return `${address} ${bearerToken(call.headers?.get("authorization") ?? null)}`;
 }
 
 /** Whether the listeners have checked the token of each call. */

@@ -1,6 +1,10 @@
 import { expect, test } from "bun:test";
 import type { HandlerContext } from "@connectrpc/connect";
-import { clientOf, withClientAddress } from "../../../src/http/access/client-address.ts";
+import {
+  clientOf,
+  clientOfCall,
+  withClientAddress,
+} from "../../../src/http/access/client-address.ts";
 import { TrustedProxies } from "../../../src/http/access/trusted-proxies.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
@@ -36,13 +40,24 @@ test("clients behind one proxy are distinguished by address, or by their tokens 
       requestHeader: new Headers({ "x-forwarded-for": forwarded, authorization }),
     }) as unknown as HandlerContext;
   const count = (rules: Parameters<typeof clientOf>[1]) => {
-    const calls = [call("192.0.2.7", "a"), call("192.0.2.7", "b"), call("192.0.2.8", "b")];
+    const calls = [
+      call("192.0.2.7", "Bearer a"),
+      call("192.0.2.7", "Bearer b"),
+      call("192.0.2.8", "Bearer b"),
+    ];
     return new Set(calls.map((each) => clientOf(each, rules))).size;
   };
   expect(count({})).toBe(1);
   expect(count({ trustedProxies })).toBe(2);
   expect(count({ clientTokenFile: "tokens" })).toBe(2);
   expect(count({ trustedProxies, clientTokenFile: "tokens" })).toBe(3);
+});
+
+test("all spellings of a token's header are one client", () => {
+  const clients = ["Bearer a", "bearer a", "BEARER   a"].map((authorization) =>
+    clientOfCall({ headers: new Headers({ authorization }) }, { clientTokenFile: "tokens" }),
+  );
+  expect(new Set(clients).size).toBe(1);
 });
 
 test.each(["application/connect+json", "application/grpc-web+json"])(

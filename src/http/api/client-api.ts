@@ -46,6 +46,7 @@ import {
   type ClientLimits,
   clientOf,
 } from "../access/client-address.ts";
+import { RevocableCalls } from "../access/revocable-calls.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
 import { alarmRoutes } from "./alarms.ts";
@@ -194,7 +195,10 @@ export function createClientApi(
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),
   ].map(gate);
-  const routes = gated.map((route) => withWaitMemory(withReservation(route), memory));
+  const revocable = tokens && new RevocableCalls(tokens);
+  const routes = gated
+    .map((route) => withWaitMemory(withReservation(route), memory))
+    .map((route) => revocable?.guard(route) ?? route);
   const batched = [
     ...gated,
     gate({
@@ -233,6 +237,7 @@ export function createClientApi(
     stop() {
       streamCalls.stop();
       unsent.stop();
+      revocable?.stop();
     },
     register(router) {
       for (const { method, handle } of routes) {
@@ -255,7 +260,7 @@ export function createClientApi(
         router.rpc(method, handle as MethodImpl<DescMethod>);
       }
       router.rpc(methods.broadcast, (request, context) =>
-        calls.messages.runAll(() => broadcast(node, request, context)),
+        calls.messages.runAll(() => broadcast(node, request, context, revocable)),
       );
       for (const [name, handle] of Object.entries(streams)) {
         const limited = (request: never, context: HandlerContext) => {
@@ -280,16 +285,32 @@ function kindOf(method: DescMethod, request: unknown, call: ServedCall): keyof C
 
 async function* broadcast(
   node: HedgerowNode,
-  { data, skipSelf, onlySendTo }: BroadcastRequest,
+  request: BroadcastRequest,
   context: HandlerContext,
+  revocable: RevocableCalls | null,
 ): AsyncIterable<MessageInitShape<typeof BroadcastResponseSchema>> {
-  const replies = node.broadcastStream(data, {
-    skipSelf,
-    ...(onlySendTo.length > 0 && { onlySendTo }),
-    timeoutMs: context.timeoutMs(),
-    signal: withHedgerowReason(context.signal),
+  const { data, skipSelf, onlySendTo } = request;
+  const signal = withHedgerowReason(context.signal);
+  const call = revocable?.begin(methods.broadcast, request, {
+    headers: context.requestHeader,
+    signal,
   });
-  for await (const reply of replies) yield replyToWire(reply);
+  try {
+    const replies = node.broadcastStream(data, {
+      skipSelf,
+      ...(onlySendTo.length > 0 && { onlySendTo }),
+      timeoutMs: context.timeoutMs(),
+      signal: call?.signal ?? signal,
+    });
+    for await (const reply of replies) {
+      if (call?.revocation) throw call.revocation;
+      yield replyToWire(reply);
+    }
+  } catch (error) {
+    throw call?.revocation ?? error;
+  } finally {
+    call?.end();
+  }
 }
 
 /** The node takes any other reason for a cancellation, which the replies of late members would then claim. */

@@ -1,9 +1,8 @@
 import { expect, test } from "bun:test";
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { ClientTokens } from "../../../src/http/access/access.ts";
 import { Dismissal } from "../../../src/http/dismissal.ts";
 import { StreamTerminator } from "../../../src/http/stream-terminator.ts";
-import { tokensOf } from "../../../src/http/access/tokens.ts";
+import { changingTokens } from "../../kit/http/changing-tokens.ts";
 
 const WATCH = "/hedgerow.v1.HedgerowService/WatchLog";
 const HOLD = "/hedgerow.v1.HedgerowService/HoldLock";
@@ -13,26 +12,8 @@ const call = (path: string, token: string) => ({ path, authorization: `Bearer ${
 const codeOf = ({ reason }: AbortSignal) =>
   reason instanceof ConnectError ? reason.code : undefined;
 
-/** Tokens that a test replaces with `list`. */
-function changing() {
-  let current = tokensOf([{ token: "a", permission: "write" }]);
-  const followers = new Set<() => void>();
-  const tokens: ClientTokens = {
-    permissionOf: (token) => current.permissionOf(token),
-    onChange(changed) {
-      followers.add(changed);
-      return () => void followers.delete(changed);
-    },
-  };
-  const list = (listed: Parameters<typeof tokensOf>[0]) => {
-    current = tokensOf(listed);
-    for (const changed of followers) changed();
-  };
-  return { tokens, list, followers };
-}
-
 test("a stream ends only when its token loses the necessary permission", () => {
-  const { tokens, list } = changing();
+  const { tokens, list } = changingTokens();
   const ends = new StreamTerminator(tokens);
   const [watch, hold, health] = [WATCH, HOLD, HEALTH].map((path) =>
     ends.signalFor(call(path, "a")),
@@ -53,7 +34,7 @@ test("a stream ends only when its token loses the necessary permission", () => {
 });
 
 test("at a stop all streams end, and token changes are no longer followed", () => {
-  const { tokens, followers } = changing();
+  const { tokens, followers } = changingTokens();
   for (const asked of [tokens, null]) {
     const ends = new StreamTerminator(asked);
     const watch = ends.signalFor(call(WATCH, "a"));
@@ -65,7 +46,7 @@ test("at a stop all streams end, and token changes are no longer followed", () =
 });
 
 test("a dismissal spares only the streams of live attachments, even if others have the same token", () => {
-  for (const tokens of [changing().tokens, null]) {
+  for (const tokens of [changingTokens().tokens, null]) {
     const dismissal = new Dismissal((id) => id === "live");
     const ends = new StreamTerminator(tokens, dismissal);
     const open = () => ["live", "ended", null].map((id) => ends.signalFor(call(HOLD, "a"), id));

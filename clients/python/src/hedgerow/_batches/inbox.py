@@ -9,6 +9,7 @@ from typing import Any, Generic, TypeVar
 
 from .._errors import HedgerowError, closed_error
 from .._runtime.fork import check_process
+from .._runtime.free_threading import shared_iterator
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.wakeup import Wakeup
 from .._transport.calls import Calls
@@ -87,7 +88,7 @@ class Inbox(Generic[Item]):
 
     def add(self, items: Iterator[Item], size: int = 0) -> None:
         if not self.has_ended:
-            self._batches.append(_Batch(items, self._added_bytes))
+            self._batches.append(_Batch(shared_iterator(items), self._added_bytes))
             self._added_bytes += size
             self.changed.notify()
 

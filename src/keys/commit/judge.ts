@@ -317,9 +317,7 @@ function otherVersionError(
   { key, version }: Condition,
   newest: VersionHead | null,
 ): HedgerowError {
-  // Programs that name versions by their ids get `-` for a `-` row.
-  const nameOf = replacedAt(version) === null ? ({ id }: VersionHead) => id : versionOf;
-  const current = isAlive(newest) ? nameOf(newest) : "";
+  const current = isAlive(newest) ? versionOf(newest) : "";
   const shown = (text: string) => (text === "" ? "none" : JSON.stringify(text));
   const problem = `newest version of ${JSON.stringify(key)} is ${shown(current)}, expected ${shown(version)}`;
   const message = `${callOf(write)}: ${problem}: read it and decide again`;

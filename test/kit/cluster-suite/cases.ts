@@ -115,6 +115,21 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     same(seen, ["1", "2"]);
   },
 
+  async "a conflict's current version of a noAppend key does not match a later value"({
+    a,
+    b,
+    name,
+  }) {
+    await a.put(name, "1", { noAppend: true });
+    for (const ifVersion of ["", "outdated"]) {
+      const { current } = await b.put(name, "lost", { ifVersion }).catch((error) => error);
+      same(current, (await a.getEntry(name))?.version);
+      await a.put(name, "2", { noAppend: true });
+      const late = await b.put(name, "lost", { ifVersion: current }).catch((error) => error);
+      same(late.code, "conflict");
+    }
+  },
+
   async "with initial, a watch yields the current value and then each version"({ a, b, name }) {
     await a.put(name, "old");
     for (const noAppend of [false, true]) {

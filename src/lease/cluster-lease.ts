@@ -19,6 +19,8 @@ export interface ClusterLeaseOptions {
   readonly lockName: string;
   /** This node's `lease` option; null: use the cluster's. */
   readonly givenMs: number | null;
+  /** Called once, if the node must wait to see whether the holder of another lease still runs. */
+  readonly onWait?: (holder: string, leaseMs: number) => void;
 }
 
 export interface ClusterLease {
@@ -41,13 +43,13 @@ export async function readLease(options: Omit<ClusterLeaseOptions, "clock">): Pr
 
 /**
  * Agrees with the other nodes on the cluster's lease, before this node contends: DESIGN.md. Throws `wrong_cluster`
- * while a node leads with a lease other than the given one.
+ * if a node leads with a lease other than the given one. Only a renewal shows that: the row's holder may have crashed.
  */
 export async function agreeOnLease(options: ClusterLeaseOptions): Promise<ClusterLease> {
-  const { store, clock, lockName, givenMs } = options;
+  const { store, clock, lockName, givenMs, onWait } = options;
   const setting = settingOf(lockName);
   const assumedMs = givenMs ?? OLDER_RELEASE_LEASE_MS;
-  /** The row's heartbeat (null: no row), and the time since which it has been the same. */
+  /** The row's heartbeat (null: no row), and the time since which it has been the same and without a holder. */
   let heartbeatId: string | null | undefined;
   let since = 0;
   for (;;) {
@@ -56,10 +58,12 @@ export async function agreeOnLease(options: ClusterLeaseOptions): Promise<Cluste
     const current = currentLease(row, stored, givenMs);
     const leaseMs = givenMs ?? current.leaseMs ?? NEW_CLUSTER_LEASE_MS;
     if (current.leaseMs !== null && current.leaseMs !== leaseMs) {
-      if (current.leader !== null) throw otherLeaseError(current.leader, current.leaseMs, leaseMs);
       const last = heartbeatId;
       heartbeatId = row?.heartbeatId ?? null;
-      if (heartbeatId !== last) since = clock.now();
+      if (current.holder !== null && last === undefined) onWait?.(current.holder, current.leaseMs);
+      else if (current.holder !== null && heartbeatId !== last)
+        throw otherLeaseError(current.holder, current.leaseMs, leaseMs);
+      if (heartbeatId !== last || current.holder !== null) since = clock.now();
       if (!isIdle(row, clock.now() - since, leaseTiming(current.leaseMs).takeOverAgeMs)) {
         await sleep(clock, READ_EVERY_MS);
         continue;
@@ -77,17 +81,17 @@ function settingOf(lockName: string): string {
   return `lease/${lockName}`;
 }
 
-/** The cluster's lease, null for a new cluster; and the leader's address, if a node certainly leads. */
+/** The cluster's lease, null for a new cluster; and the holder's address, if its lease has not expired. */
 function currentLease(row: LockRow | null, stored: string | null, givenMs: number | null) {
   const settingMs = validLease(stored === null ? null : Number(stored));
-  if (row === null) return { leaseMs: settingMs, leader: null };
+  if (row === null) return { leaseMs: settingMs, holder: null };
   const rowMs = row.leaseMs ?? givenMs ?? OLDER_RELEASE_LEASE_MS;
   const isExpired = row.ageMs !== null && row.ageMs >= leaseTiming(rowMs).takeOverAgeMs;
   // Nodes of the older release 0.1.0 (3ca1cb9) lead without reading the setting.
-  if (isExpired) return { leaseMs: settingMs ?? rowMs, leader: null };
+  if (isExpired) return { leaseMs: settingMs ?? rowMs, holder: null };
   // The lease of Go's hedge is unknown, and must not replace that of the running nodes.
-  if (row.isGoTerm === true) return { leaseMs: givenMs ?? settingMs ?? rowMs, leader: null };
-  return { leaseMs: rowMs, leader: row.ageMs === null ? null : row.writer };
+  if (row.isGoTerm === true) return { leaseMs: givenMs ?? settingMs ?? rowMs, holder: null };
+  return { leaseMs: rowMs, holder: row.ageMs === null ? null : row.writer };
 }
 
 /** Whether no node contends for the lock. Contenders wait until its heartbeat is `takeOverAgeMs` old. */

@@ -24,8 +24,13 @@ export async function findCluster(checked: CheckedOptions, store: Store | null, 
       "the lock name keeps the white space around it, since a lock with this name exists";
     logger.warn(message, { lock: JSON.stringify(lockName) });
   }
+  const onWait = (holder: string, leaseMs: number): void =>
+    logger.info("the last leader has another lease: waiting until it renews or expires", {
+      holder,
+      leaseMs,
+    });
   const [lease, warning, implied] = await Promise.all([
-    agreeOnLease({ store, clock, lockName, givenMs }),
+    agreeOnLease({ store, clock, lockName, givenMs, onWait }),
     otherClustersWarning(store.lock, lockName),
     impliedSharding(checked, store, lockName),
   ]);

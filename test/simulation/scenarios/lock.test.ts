@@ -76,9 +76,9 @@ test.each([
   const [leader, newcomer] = story.leaderFirst();
   story.cluster.crash(newcomer);
   config = other;
-  if ("leaseMs" in other) story.cluster.pause(leader); // the other members know the lease, too
+  if ("leaseMs" in other) story.cluster.pause(leader); // its successor has the same lease
   story.cluster.restart(newcomer);
-  story.pass(8_000);
+  story.pass("leaseMs" in other ? 33_000 : 8_000);
   expect(newcomer.startError?.code).toBe("wrong_cluster");
   expect(newcomer.startError?.message).toContain(flag);
   expect(newcomer.core.isLeader).toBe(false);

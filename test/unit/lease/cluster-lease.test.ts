@@ -102,17 +102,19 @@ test("a row has no lease: the given lease counts", async () => {
   expect(await start(8_000)).toEqual({ leaseMs: 8_000, assumedLeaseMs: 8_000 });
 });
 
-test("a node with a lease other than the leader's is rejected at once, and changes nothing", async () => {
-  const { start, lead, store, scheduler } = world();
+test("a node with a lease other than the leader's is rejected at the leader's next renewal, and changes nothing", async () => {
+  const { run, start, lead, store, scheduler } = world();
   await start(5_000);
-  await lead(5_000);
-  const error = await start(10_000).catch((thrown: unknown) => HedgerowError.from(thrown));
-  expect(error).toMatchObject({
+  const token = await lead(5_000);
+  const error = start(10_000).catch((thrown: unknown) => HedgerowError.from(thrown));
+  scheduler.runUntil(1_650);
+  await store.lock.renew(ROW, token);
+  expect(await run(error)).toMatchObject({
     code: "wrong_cluster",
     message:
       "--lease is 10000 ms, but a:1 leads with 5000 ms: omit --lease, or stop all nodes before you change it",
   });
-  expect(scheduler.now).toBe(0);
+  expect(scheduler.now).toBe(1_700);
   expect(await store.settings.read(SETTING)).toBe("5000");
 });
 
@@ -125,6 +127,13 @@ test("the lease changes once no node leads and no other node takes over", async 
   expect(await leaseOf(run(start(10_000)))).toBe(10_000);
   expect(scheduler.now - from).toBeWithin(2_000, 2_200);
   expect(await leaseOf(start(null))).toBe(10_000);
+});
+
+test("after a leader has just crashed, the lease changes once the leader's has expired", async () => {
+  const { run, start, lead, scheduler } = world();
+  await lead(5_000);
+  expect(await leaseOf(run(start(10_000)))).toBe(10_000);
+  expect(scheduler.now).toBeWithin(7_900, 8_200);
 });
 
 test("after a leader crashed long ago the lease changes at once", async () => {

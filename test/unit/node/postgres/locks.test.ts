@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { lockRowName } from "../../../../src/lease/row-name.ts";
 import { openTables } from "../../store/postgres/kit.ts";
 import { takeFence } from "../../../contract/world.ts";
 import { atEnd } from "../../../kit/at-end.ts";
@@ -6,7 +7,7 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { until } from "../../../kit/wait.ts";
-import { SHORT_LEASE, startLeader, urlOf } from "./kit.ts";
+import { SHORT_LEASE, startLeader, startNode, urlOf } from "./kit.ts";
 
 describeWithPostgres("a node's locks on PostgreSQL", () => {
   test("the lock of a crashed holder leaves the list, and the first attempt gets it", async () => {
@@ -18,6 +19,16 @@ describeWithPostgres("a node's locks on PostgreSQL", () => {
     await until("no lock is held", async () => (await crashed.lock.listHeld(1)).length === 0);
     await using held = await node.lock("job", { leaseMs: 60_000 }).tryAcquire();
     expect(Number(held.token)).toBeGreaterThan(token);
+  });
+
+  test("after the last leader has crashed, a node with another lease starts", async () => {
+    const server = await sharedPostgres();
+    const crashed = await openTables("other_lease", server);
+    await takeFence(crashed, lockRowName("app"), { leaseMs: 2_000 });
+    const tables = { lockTable: "other_lease_locks", logTable: "other_lease_log", lockName: "app" };
+    const { node, log } = await startNode(urlOf(server), { ...tables, lease: "3s" });
+    expect(node.status().leaseMs).toBe(3_000);
+    expect(log()).toContain("the last leader has another lease");
   });
 
   test("if the response to a shared take-over is lost after its commit, each caller gets its lock", async () => {

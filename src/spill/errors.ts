@@ -24,7 +24,15 @@ export function stoppedError(): HedgerowError {
   return new HedgerowError("stopped", "the node is stopping");
 }
 
-/** `how`: how the store ended, as in "was closed". */
-export function endedStoreError(name: string, how: string): HedgerowError {
-  return new HedgerowError("not_found", `spill store ${name} ${how}: create it again`);
+/** The fix for each way in which a store ends. Only to create an expired store again would repeat the loss. */
+export const FIX_AFTER = {
+  "was closed": "create it again",
+  "expired without use": "give the next store a longer expiry, or keep a writer open",
+} as const;
+
+export type Ending = keyof typeof FIX_AFTER;
+
+/** `detail` describes the ending, as in "was closed 3 s ago". */
+export function endedStoreError(name: string, how: Ending, detail: string = how): HedgerowError {
+  return new HedgerowError("not_found", `spill store ${name} ${detail}: ${FIX_AFTER[how]}`);
 }

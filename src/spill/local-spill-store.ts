@@ -12,7 +12,7 @@ import { Appender, type AppenderOptions } from "./appender.ts";
 import { copyOf } from "./batch.ts";
 import { Budget } from "./budget.ts";
 import { Catalog, isRemote, type RemoteSegments, type StoredSegment } from "./catalog.ts";
-import { endedStoreError, stoppedError } from "./errors.ts";
+import { endedStoreError, type Ending, stoppedError } from "./errors.ts";
 import { NumberedWriters } from "./handles/numbered-writers.ts";
 import { SegmentCache } from "./segment-cache.ts";
 import type { CompleteLimits } from "./limits.ts";
@@ -22,9 +22,6 @@ import { freeLocation } from "./placer.ts";
 import { Reader } from "./reader.ts";
 import { abandoned, References } from "./references.ts";
 import { Writer } from "./writer.ts";
-
-/** How a store ended. */
-export type Ending = "was closed" | "expired without use";
 
 /** Options of a store. All stores of the node share the budgets. */
 export interface StoreOptions extends Omit<AppenderOptions, "catalog" | "remote" | "closed"> {
@@ -72,8 +69,11 @@ export class LocalSpillStore implements SpillStore {
     this.handle = options.handle;
     this.limits = limits;
     this.references = new References(clock, expiryMs, () => {
-      const why = endedStoreError(name, `has expired after ${expiryMs} ms without use`);
-      void this.#end(why, "expired without use");
+      const how = "expired without use";
+      void this.#end(
+        endedStoreError(name, how, `has expired after ${expiryMs} ms without use`),
+        how,
+      );
     });
     this.#remote = leases?.store(name, limits, catalog) ?? null;
     this.loader = new Loader(name, this.#remote, options.buffers);

@@ -8,13 +8,13 @@ import { checkName } from "../limits.ts";
 import type { SpillLimits, SpillStore } from "../api/spill.ts";
 import { Budget } from "./budget.ts";
 import { BufferPool } from "./buffer-pool.ts";
-import { endedStoreError, stoppedError } from "./errors.ts";
+import { endedStoreError, type Ending, FIX_AFTER, stoppedError } from "./errors.ts";
 import { HANDLE_PREFIX, isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { completeLimits, type Compression, otherLimit } from "./limits.ts";
 import { SegmentServer } from "./remote/segment-server.ts";
 import { RemoteLeases } from "./remote/remote-leases.ts";
 import type { SpillPeers } from "./remote/wire.ts";
-import { type Ending, LocalSpillStore, type StoreOptions } from "./local-spill-store.ts";
+import { LocalSpillStore, type StoreOptions } from "./local-spill-store.ts";
 
 const WHAT = "name of the spill store";
 /** Maximum closed stores to remember, which explain the error for a missing one. */
@@ -141,14 +141,14 @@ export class Spill {
     checkName(name, WHAT);
     const closed = this.#closed.get(name);
     const detail = closed
-      ? `it ${this.#endOf(closed)}`
+      ? `it ${this.#endOf(closed)}: ${FIX_AFTER[closed.how]}`
       : "use the node that created it, or its handle";
     return new HedgerowError("not_found", `no spill store ${name} on this node: ${detail}`);
   }
 
   #unknownHandleError(handle: string): HedgerowError {
     const closed = this.#closedHandles.get(handle);
-    if (closed !== undefined) return endedStoreError(closed.name, this.#endOf(closed));
+    if (closed !== undefined) return endedStoreError(closed.name, closed.how, this.#endOf(closed));
     const self = this.options.cluster?.self;
     const message =
       self === undefined || handle.endsWith(`@${self}`)

@@ -19,6 +19,16 @@ test("an expired or closed store is remembered, and the error has the time", asy
   expect(await outcomeOf(again.at(0))).toBe("not_found");
 });
 
+test("the errors for an expired store advise a longer expiry, since a new store would expire again", () => {
+  const clock = new ManualClock();
+  const spill = spillOf({ clock });
+  const store = spill.store("a", { expiryMs: 5_000 });
+  clock.pass(5_000);
+  const fix = ": give the next store a longer expiry, or keep a writer open";
+  for (const use of [() => store.writer(), () => spill.find("a"), () => spill.find(store.handle)])
+    expect(use).toThrow(fix);
+});
+
 test("a node remembers only the names of the last closed stores", async () => {
   const spill = spillOf();
   for (let i = 0; i < 1_500; i++) await spill.store(`store ${i % 1_200}`).close();

@@ -2,6 +2,7 @@ package hedgerow_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log"
@@ -17,7 +18,8 @@ func ExampleClient_Spill() {
 		log.Fatal(err)
 	}
 	defer cluster.Close()
-	orders, err := cluster.Spill(ctx, "orders", hedgerow.MemoryBytes(64<<20))
+	// A fixed name would also open the records of a run that has crashed.
+	orders, err := cluster.Spill(ctx, "orders-"+rand.Text(), hedgerow.MemoryBytes(64<<20))
 	if err != nil {
 		log.Panic(err)
 	}

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log"
 	"os"
@@ -29,7 +30,8 @@ func run(ctx context.Context) error {
 }
 
 func writeAndRead(ctx context.Context, cluster *hedgerow.Client) error {
-	lines, err := cluster.Spill(ctx, "lines")
+	// A fixed name would also open the records of a run that has crashed.
+	lines, err := cluster.Spill(ctx, "lines-"+rand.Text())
 	if err != nil {
 		return err
 	}

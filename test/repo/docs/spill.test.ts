@@ -1,6 +1,7 @@
-import { expect } from "bun:test";
+import { expect, spyOn } from "bun:test";
 import { join } from "node:path";
 import { tableFromIPC } from "apache-arrow";
+import { LocalSpillStore } from "../../../src/spill/local-spill-store.ts";
 import { testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/spill.md";
@@ -24,8 +25,20 @@ testProgram(PAGE, "calls", "runs to its end", async (page) => {
   expect(table.schema.fields.map(String)).toEqual(["record: Binary"]);
 });
 
-testProgram(PAGE, "records", "all lines return, and the store is freed", async (page) => {
-  const node = await page.node();
-  expect(await page.run()).toBe("50000 records\n");
-  expect(() => node.findSpill("lines")).toThrow(expect.objectContaining({ code: "not_found" }));
-});
+testProgram(
+  PAGE,
+  "records",
+  "a run after a crash reads only its own lines, and frees its store",
+  async (page) => {
+    const node = await page.node();
+    {
+      // The first run leaves its store behind, as a crash would.
+      using _ = spyOn(LocalSpillStore.prototype, "close").mockResolvedValue();
+      expect(await page.run()).toBe("50000 records\n");
+    }
+    const [left] = node.spillStores();
+    await using _keepsIt = left?.writer();
+    expect(await page.run()).toBe("50000 records\n");
+    expect(node.spillStores().map(({ handle }) => handle)).toEqual([left?.handle ?? "none"]);
+  },
+);

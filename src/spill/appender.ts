@@ -1,9 +1,10 @@
 import { HedgerowError } from "../errors.ts";
 import { sleep } from "../runtime/operation.ts";
-import type { Clock } from "../runtime/runtime.ts";
+import type { Clock, Timer } from "../runtime/runtime.ts";
 import type { Columns } from "./batch.ts";
 import { lostRecordsError } from "./errors.ts";
 import { MAX_PLACING } from "./limits.ts";
+import type { Overdraft, StagingUser } from "./overdraft.ts";
 import { freeLocation, noSpaceError, Placer, type PlacerOptions } from "./placer.ts";
 import type { Segment } from "./segment.ts";
 import {
@@ -12,8 +13,12 @@ import {
   type SegmentAllocatorOptions,
 } from "./segment-allocator.ts";
 
+/** Milliseconds without a record after which the last segment is trimmed, and between two checks of that. */
+export const IDLE_MS = 1_000;
+
 export interface AppenderOptions extends SegmentAllocatorOptions, PlacerOptions {
   readonly clock: Clock;
+  readonly overdraft: Overdraft;
   /** Aborts when the store is closed. Then no more segments are moved. */
   readonly closed: AbortSignal;
 }
@@ -22,7 +27,7 @@ export interface AppenderOptions extends SegmentAllocatorOptions, PlacerOptions 
  * Appends records to one segment after another. The last segment is being filled. Full ones stay in memory, or leave
  * their staging buffers for their final location.
  */
-export class Appender {
+export class Appender implements StagingUser {
   #active: ActiveSegment | null = null;
   /** The active segment, while records can be appended to it directly. */
   #open: Segment | null = null;
@@ -35,10 +40,13 @@ export class Appender {
   readonly #moves = new Set<Promise<void>>();
   /** Full segments that no tier could take, with the reasons. */
   readonly #stuck: { readonly full: ActiveSegment; readonly why: HedgerowError }[] = [];
+  /** Runs until the active segment is trimmed. */
+  #idleTimer: Timer | null = null;
 
   constructor(private readonly options: AppenderOptions) {
     this.#allocator = new SegmentAllocator(options);
     this.#placer = new Placer(options);
+    options.overdraft.users.add(this);
     options.catalog.onLost = () => {
       this.#open = null; // the next record takes the slow path, which throws the error
     };
@@ -55,10 +63,31 @@ export class Appender {
     return this.#open?.appendRun(records, from) ?? 0;
   }
 
+  get moves(): Iterable<Promise<void>> {
+    return this.#moves;
+  }
+
+  get evictableBytes(): number {
+    const isBusy = this.#waiting > 0 || this.#leaving > 0;
+    return !isBusy && this.#active?.staged === true ? this.#active.segment.allocated : 0;
+  }
+
+  async evict(): Promise<boolean> {
+    const last = this.#active;
+    if (last === null || this.evictableBytes === 0) return false;
+    using _turn = this.#takeTurn();
+    await this.#move(last);
+    if (this.#stuck.pop() !== undefined) return false; // the segment stays open
+    this.#active = null;
+    return true;
+  }
+
   /** Resolves when no move is in progress. The caller frees the segments. */
   async close(): Promise<void> {
     this.#open = null;
     this.#active = null;
+    this.#idleTimer?.cancel();
+    this.options.overdraft.users.delete(this);
     await Promise.all(this.#moves);
   }
 
@@ -84,43 +113,73 @@ export class Appender {
 
   async #appendLater(record: Uint8Array): Promise<void> {
     const before = this.#turn;
-    const { promise: turn, resolve: done } = Promise.withResolvers<void>();
-    this.#turn = turn;
-    this.#waiting++;
-    this.#open = null; // no other record may overtake this one
-    try {
-      await before;
+    using _turn = this.#takeTurn();
+    await before;
+    this.#check();
+    if (this.#active !== null && fill(this.#active.segment, record)) return;
+    if (this.#stuck.length === 0) await this.#oneMoved();
+    await this.#retryStuck();
+    for (;;) {
       this.#check();
-      if (this.#active !== null && fill(this.#active.segment, record)) return;
-      if (this.#stuck.length === 0) await this.#oneMoved();
-      await this.#retryStuck();
-      this.#check();
-      let fresh = this.#advance(record.length);
-      while (fresh === null && this.#moves.size > 0) {
-        await this.#oneMoved(); // this frees staging buffers that other stores may need
-        fresh = this.#advance(record.length);
-      }
-      if (fresh === null) throw noSpaceError(this.options.name, this.#stuck[0]?.why);
-      fill(fresh, record);
-    } finally {
-      this.#waiting--;
-      this.#reopen();
-      done();
+      const fresh = this.#advance(record.length);
+      if (fresh !== null) return void fill(fresh, record);
+      if (this.#moves.size > 0) await this.#oneMoved();
+      else if (this.#stuck.length > 0 || !(await this.options.overdraft.reduce()))
+        throw noSpaceError(this.options.name, this.#stuck[0]?.why);
     }
   }
 
-  /** Starts a new segment with space for the record. Returns null while too many staging buffers are in use. */
+  /** Makes later records wait until the result is disposed. */
+  #takeTurn(): Disposable {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#turn = promise;
+    this.#waiting++;
+    this.#open = null;
+    return {
+      [Symbol.dispose]: () => {
+        this.#waiting--;
+        this.#reopen();
+        resolve();
+      },
+    };
+  }
+
+  /** Returns a segment with space for the record, or null while too many staging buffers are in use. */
   #advance(recordBytes: number): Segment | null {
     const full = this.#active;
+    const grown = full && this.#allocator.grow(full, recordBytes, this.#leaving);
+    if (grown !== null) return this.#activate(grown);
     if (full?.staged === true && !this.#allocator.canKeepInMemory(full, this.#leaving)) {
       if (this.#moves.size >= MAX_PLACING || this.#stuck.length > 0) return null;
       void this.#move(full);
     }
     this.#active = null;
     this.#open = null; // no record goes into the full segment, even if there is no next one
-    this.#active = this.#allocator.next(recordBytes, this.#leaving);
+    const next = this.#allocator.next(recordBytes, this.#leaving);
+    return next && this.#activate(next);
+  }
+
+  #activate(active: ActiveSegment): Segment {
+    this.#active = active;
     this.#reopen();
-    return this.#active?.segment ?? null;
+    if (this.#idleTimer === null) this.#trimWhenIdle();
+    return active.segment;
+  }
+
+  /** A client's writer closes without a call, so only a pause shows that no more records follow. */
+  #trimWhenIdle(): void {
+    const { clock, catalog } = this.options;
+    const { count } = catalog;
+    this.#idleTimer = clock.schedule(IDLE_MS, () => {
+      this.#idleTimer = null;
+      if (catalog.count !== count || this.#waiting > 0) return this.#trimWhenIdle();
+      try {
+        this.#active &&= this.#allocator.trim(this.#active);
+      } catch (error) {
+        if (!HedgerowError.is(error, "no_space")) throw error; // without memory for a copy, the segment stays
+      }
+      this.#reopen();
+    });
   }
 
   /** Number of full segments in staging buffers. */

@@ -4,7 +4,7 @@ import type { SpillLimits, SpillStats } from "../api/spill.ts";
 export const DEFAULT_EXPIRY_MS = 30_000;
 export const MIN_EXPIRY_MS = 100;
 export const MAX_EXPIRY_MS = 86_400_000;
-const MIN_SEGMENT_BYTES = 4 * 1024;
+export const MIN_SEGMENT_BYTES = 4 * 1024;
 export const MAX_SEGMENT_BYTES = 8 * 1024 * 1024;
 /** Maximum bytes of a segment as a file, including offsets. */
 export const MAX_ARROW_BYTES = 2 * MAX_SEGMENT_BYTES + 64 * 1024;

@@ -30,6 +30,11 @@ export function segmentBytes(size: number, expected: number): number {
   return size + slotsFor(size, expected) * OFFSET_BYTES;
 }
 
+/** The smallest size of a segment for so many records, with these bytes in all. */
+export function sizeFor(count: number, valueBytes: number): number {
+  return Math.max(valueBytes, (count + 1) * OFFSET_BYTES);
+}
+
 /** Records in memory, in the layout of an Arrow Binary column: values, and offsets into them. */
 export class Segment implements Columns {
   count = 0;
@@ -115,6 +120,15 @@ export class Segment implements Columns {
     const further = this.end + Math.max(CHECKSUM_BLOCK_BYTES, record.length);
     this.#limit = Math.min(this.values.length, further);
     return this.append(record);
+  }
+
+  /** Copies the first `count` records into this segment, which must be empty and have space for them. */
+  copyFrom({ offsets, values }: Columns, count: number): void {
+    this.count = count;
+    this.end = offsets[count] as number;
+    this.offsets.set(offsets.subarray(0, count + 1));
+    this.values.set(values.subarray(0, this.end));
+    this.#limit = Math.min(this.values.length, this.#limit + this.end);
   }
 
   /** Bytes taken from the budget. */

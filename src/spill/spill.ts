@@ -11,6 +11,7 @@ import { BufferPool } from "./buffer-pool.ts";
 import { endedStoreError, type Ending, FIX_AFTER, stoppedError } from "./errors.ts";
 import { HANDLE_PREFIX, isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { completeLimits, type Compression, otherLimit } from "./limits.ts";
+import { Overdraft } from "./overdraft.ts";
 import { SegmentServer } from "./remote/segment-server.ts";
 import { RemoteLeases } from "./remote/remote-leases.ts";
 import type { SpillPeers } from "./remote/wire.ts";
@@ -75,6 +76,7 @@ export class Spill {
       memory: this.memory,
       disk: this.disk,
       buffers: new BufferPool(clock, this.memory),
+      overdraft: new Overdraft(),
       warner: new RateLimitedWarner(clock, logger),
       leases: cluster ? new RemoteLeases({ clock, logger, compression, ...cluster }) : null,
     };

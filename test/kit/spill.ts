@@ -12,6 +12,7 @@ import { Budget } from "../../src/spill/budget.ts";
 import { BufferPool } from "../../src/spill/buffer-pool.ts";
 import { completeLimits } from "../../src/spill/limits.ts";
 import { LocalSpillStore, type StoreOptions } from "../../src/spill/local-spill-store.ts";
+import { Overdraft } from "../../src/spill/overdraft.ts";
 import { Spill, type SpillOptions } from "../../src/spill/spill.ts";
 import { until } from "./wait.ts";
 
@@ -126,6 +127,7 @@ export function localStore(
     memory,
     disk,
     buffers: new BufferPool(time, memory),
+    overdraft: new Overdraft(),
     files: null,
     leases: null,
     onEnded() {},

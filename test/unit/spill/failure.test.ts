@@ -173,17 +173,17 @@ async function firstBroken(store: SpillStore, path: string, at: number) {
   }
 }
 
-test("of hundreds of stores on a node without memory some are rejected until others close, and the rest use little memory", async () => {
+test("hundreds of stores on a node without memory are all written, and use little memory", async () => {
   const GB = 2 ** 30;
   const files = new FakeFiles();
   const spill = spillOf({ files, memoryBytes: 0, diskBytes: GB });
   const stores = Array.from({ length: 300 }, (_, i) => spill.store(`store ${i}`));
   const writers = stores.map((store) => store.writer());
   const append = (i: number, bytes = 100) => outcomeOf(() => writers[i]?.append(record(0, bytes)));
-  const outcomes = await Promise.all(stores.map((_, i) => append(i)));
-  const accepted = outcomes.indexOf("no_space");
-  expect(outcomes.slice(accepted)).toEqual(stores.slice(accepted).map(() => "no_space"));
-  expect(accepted).toBeWithin(200, 290);
+  for (const bytes of [100, 200_000]) {
+    const outcomes = await Promise.all(stores.map((_, i) => append(i, bytes)));
+    expect(outcomes).toEqual(stores.map(() => undefined));
+  }
   expect(spill.memory.used).toBeLessThan(140 << 20);
   // Running stores continue with one buffer each.
   for (let i = 0; i < 40; i++) expect(await append(0, 1 << 20)).toBeUndefined();
@@ -193,10 +193,7 @@ test("of hundreds of stores on a node without memory some are rejected until oth
     count++;
     bytes += one.length;
   }
-  expect([count, bytes]).toEqual([41, 100 + 40 * 2 ** 20]);
-  await stores[1]?.close();
-  await stores[2]?.close();
-  expect(await append(299)).toBeUndefined();
+  expect([count, bytes]).toEqual([42, 200_100 + 40 * 2 ** 20]);
   for (const store of stores) await store.close();
   expect([spill.memory.used, spill.disk.used]).toEqual([0, 0]);
 });

@@ -114,6 +114,12 @@ type MethodExamples = {
   /**
    * @example
    * const { stream } = await client.openStream({});
+   * const { ready } = await client.awaitStreams({ streams: [stream] });
+   */
+  awaitStreams: Methods["awaitStreams"];
+  /**
+   * @example
+   * const { stream } = await client.openStream({});
    * await client.closeStream({ stream });
    */
   closeStream: Methods["closeStream"];

@@ -76,6 +76,9 @@ const (
 	// HedgerowServiceReadStreamProcedure is the fully-qualified name of the HedgerowService's
 	// ReadStream RPC.
 	HedgerowServiceReadStreamProcedure = "/hedgerow.v1.HedgerowService/ReadStream"
+	// HedgerowServiceAwaitStreamsProcedure is the fully-qualified name of the HedgerowService's
+	// AwaitStreams RPC.
+	HedgerowServiceAwaitStreamsProcedure = "/hedgerow.v1.HedgerowService/AwaitStreams"
 	// HedgerowServiceCloseStreamProcedure is the fully-qualified name of the HedgerowService's
 	// CloseStream RPC.
 	HedgerowServiceCloseStreamProcedure = "/hedgerow.v1.HedgerowService/CloseStream"
@@ -320,6 +323,11 @@ type HedgerowServiceClient interface {
 	// Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
 	// time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
 	ReadStream(context.Context, *ReadStreamRequest) (*ReadStreamResponse, error)
+	// Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+	// replaces the reads of many idle streams. Safe to repeat.
+	//
+	// - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+	AwaitStreams(context.Context, *AwaitStreamsRequest) (*AwaitStreamsResponse, error)
 	// Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
 	CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error)
 	// Sends the list of members at once, and again after each change. A slow reader gets only the newest list.
@@ -765,6 +773,12 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("ReadStream")),
 			connect.WithClientOptions(opts...),
 		),
+		awaitStreams: connect.NewClient[AwaitStreamsRequest, AwaitStreamsResponse](
+			httpClient,
+			baseURL+HedgerowServiceAwaitStreamsProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("AwaitStreams")),
+			connect.WithClientOptions(opts...),
+		),
 		closeStream: connect.NewClient[CloseStreamRequest, CloseStreamResponse](
 			httpClient,
 			baseURL+HedgerowServiceCloseStreamProcedure,
@@ -1111,6 +1125,7 @@ type hedgerowServiceClient struct {
 	openStream        *connect.Client[OpenStreamRequest, OpenStreamResponse]
 	writeStream       *connect.Client[WriteStreamRequest, WriteStreamResponse]
 	readStream        *connect.Client[ReadStreamRequest, ReadStreamResponse]
+	awaitStreams      *connect.Client[AwaitStreamsRequest, AwaitStreamsResponse]
 	closeStream       *connect.Client[CloseStreamRequest, CloseStreamResponse]
 	watchMembers      *connect.Client[WatchMembersRequest, WatchMembersResponse]
 	watchLog          *connect.Client[WatchLogRequest, WatchLogResponse]
@@ -1302,6 +1317,15 @@ func (c *hedgerowServiceClient) WriteStream(ctx context.Context, req *WriteStrea
 // ReadStream calls hedgerow.v1.HedgerowService.ReadStream.
 func (c *hedgerowServiceClient) ReadStream(ctx context.Context, req *ReadStreamRequest) (*ReadStreamResponse, error) {
 	response, err := c.readStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// AwaitStreams calls hedgerow.v1.HedgerowService.AwaitStreams.
+func (c *hedgerowServiceClient) AwaitStreams(ctx context.Context, req *AwaitStreamsRequest) (*AwaitStreamsResponse, error) {
+	response, err := c.awaitStreams.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1828,6 +1852,11 @@ type HedgerowServiceHandler interface {
 	// Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
 	// time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
 	ReadStream(context.Context, *ReadStreamRequest) (*ReadStreamResponse, error)
+	// Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+	// replaces the reads of many idle streams. Safe to repeat.
+	//
+	// - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+	AwaitStreams(context.Context, *AwaitStreamsRequest) (*AwaitStreamsResponse, error)
 	// Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
 	CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error)
 	// Sends the list of members at once, and again after each change. A slow reader gets only the newest list.
@@ -2269,6 +2298,12 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("ReadStream")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServiceAwaitStreamsHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceAwaitStreamsProcedure,
+		svc.AwaitStreams,
+		connect.WithSchema(hedgerowServiceMethods.ByName("AwaitStreams")),
+		connect.WithHandlerOptions(opts...),
+	)
 	hedgerowServiceCloseStreamHandler := connect.NewUnaryHandlerSimple(
 		HedgerowServiceCloseStreamProcedure,
 		svc.CloseStream,
@@ -2629,6 +2664,8 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceWriteStreamHandler.ServeHTTP(w, r)
 		case HedgerowServiceReadStreamProcedure:
 			hedgerowServiceReadStreamHandler.ServeHTTP(w, r)
+		case HedgerowServiceAwaitStreamsProcedure:
+			hedgerowServiceAwaitStreamsHandler.ServeHTTP(w, r)
 		case HedgerowServiceCloseStreamProcedure:
 			hedgerowServiceCloseStreamHandler.ServeHTTP(w, r)
 		case HedgerowServiceWatchMembersProcedure:
@@ -2812,6 +2849,10 @@ func (UnimplementedHedgerowServiceHandler) WriteStream(context.Context, *WriteSt
 
 func (UnimplementedHedgerowServiceHandler) ReadStream(context.Context, *ReadStreamRequest) (*ReadStreamResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.ReadStream is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) AwaitStreams(context.Context, *AwaitStreamsRequest) (*AwaitStreamsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.AwaitStreams is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error) {

@@ -3920,8 +3920,10 @@ type OpenStreamResponse struct {
 	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Maximum bytes of a message.
 	MaxMessageBytes uint32 `protobuf:"varint,2,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// See WriteStreamResponse.batch_bytes.
+	BatchBytes    uint32 `protobuf:"varint,3,opt,name=batch_bytes,json=batchBytes,proto3" json:"batch_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OpenStreamResponse) Reset() {
@@ -3968,6 +3970,13 @@ func (x *OpenStreamResponse) GetMaxMessageBytes() uint32 {
 	return 0
 }
 
+func (x *OpenStreamResponse) GetBatchBytes() uint32 {
+	if x != nil {
+		return x.BatchBytes
+	}
+	return 0
+}
+
 type WriteStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// OpenStreamResponse.stream, or DeliveredStream.id.
@@ -3977,7 +3986,9 @@ type WriteStreamRequest struct {
 	// Values and offsets together have at most 1 MiB, unless there is only one message.
 	Messages *ByteBatch `protobuf:"bytes,3,opt,name=messages,proto3" json:"messages,omitempty"`
 	// Whether these are the last messages. A handler does not set this: its DeliveryResult ends the stream.
-	End           bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
+	End bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
+	// Whether you follow `full` with ReadStreamRequest.offered_bytes. The node may then respond with `full` at once.
+	Offers        bool `protobuf:"varint,5,opt,name=offers,proto3" json:"offers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4040,12 +4051,24 @@ func (x *WriteStreamRequest) GetEnd() bool {
 	return false
 }
 
+func (x *WriteStreamRequest) GetOffers() bool {
+	if x != nil {
+		return x.Offers
+	}
+	return false
+}
+
 type WriteStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whether the node has the batch. If neither field is set, send the same request again.
+	// Whether the node has the batch. If neither this nor `closed` is set, send the same request again.
 	Accepted bool `protobuf:"varint,1,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	// Whether the other side takes no more messages. ReadStream has the reason.
-	Closed        bool `protobuf:"varint,2,opt,name=closed,proto3" json:"closed,omitempty"`
+	Closed bool `protobuf:"varint,2,opt,name=closed,proto3" json:"closed,omitempty"`
+	// Whether the node cannot take the batch yet. To send it less often, first wait with ReadStreamRequest.offered_bytes.
+	Full bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
+	// Advice for later batches of several messages: the node takes up to these bytes in one piece, even while it is short
+	// of memory. 0: any batch.
+	BatchBytes    uint32 `protobuf:"varint,4,opt,name=batch_bytes,json=batchBytes,proto3" json:"batch_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4094,13 +4117,32 @@ func (x *WriteStreamResponse) GetClosed() bool {
 	return false
 }
 
+func (x *WriteStreamResponse) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
+}
+
+func (x *WriteStreamResponse) GetBatchBytes() uint32 {
+	if x != nil {
+		return x.BatchBytes
+	}
+	return 0
+}
+
 type ReadStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// OpenStreamResponse.stream, or DeliveredStream.id.
 	Stream string `protobuf:"bytes,1,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Number of the response: 1 for the first, and one more after each that you have received, even an empty one.
-	// 0 only keeps the stream alive, and gets an empty response at once.
-	Sequence      uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// 0 reads nothing, but keeps the stream alive.
+	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// With `sequence` 0: number of a response that you have, and which the node may drop.
+	Received uint64 `protobuf:"varint,3,opt,name=received,proto3" json:"received,omitempty"`
+	// With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
+	// seconds until the node can take that batch.
+	OfferedBytes  uint32 `protobuf:"varint,4,opt,name=offered_bytes,json=offeredBytes,proto3" json:"offered_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4149,6 +4191,20 @@ func (x *ReadStreamRequest) GetSequence() uint64 {
 	return 0
 }
 
+func (x *ReadStreamRequest) GetReceived() uint64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+func (x *ReadStreamRequest) GetOfferedBytes() uint32 {
+	if x != nil {
+		return x.OfferedBytes
+	}
+	return 0
+}
+
 type ReadStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The messages: together at most 1 MiB and one more message. Empty if none came in time.
@@ -4156,7 +4212,13 @@ type ReadStreamResponse struct {
 	// Whether nothing follows these parts. Without `failure`, you have all messages of the other side.
 	End bool `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
 	// With `end`: why the stream failed.
-	Failure       *StreamFailure `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`
+	Failure *StreamFailure `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`
+	// Whether no message came in time, and the stream's node serves AwaitStreams.
+	Idle bool `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
+	// Whether the node is short of memory. Unless you ask for the next response at once, confirm this one with `received`.
+	WantsReceipt bool `protobuf:"varint,5,opt,name=wants_receipt,json=wantsReceipt,proto3" json:"wants_receipt,omitempty"`
+	// After `offered_bytes`: whether the node still cannot take the batch. Offer it again.
+	Full          bool `protobuf:"varint,6,opt,name=full,proto3" json:"full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4212,6 +4274,117 @@ func (x *ReadStreamResponse) GetFailure() *StreamFailure {
 	return nil
 }
 
+func (x *ReadStreamResponse) GetIdle() bool {
+	if x != nil {
+		return x.Idle
+	}
+	return false
+}
+
+func (x *ReadStreamResponse) GetWantsReceipt() bool {
+	if x != nil {
+		return x.WantsReceipt
+	}
+	return false
+}
+
+func (x *ReadStreamResponse) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
+}
+
+type AwaitStreamsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 1,024 ids that have the same text after their `@`.
+	Streams       []string `protobuf:"bytes,1,rep,name=streams,proto3" json:"streams,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitStreamsRequest) Reset() {
+	*x = AwaitStreamsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitStreamsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitStreamsRequest) ProtoMessage() {}
+
+func (x *AwaitStreamsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitStreamsRequest.ProtoReflect.Descriptor instead.
+func (*AwaitStreamsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *AwaitStreamsRequest) GetStreams() []string {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+type AwaitStreamsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ids of the streams that have messages, have ended, or are unknown.
+	Ready         []string `protobuf:"bytes,1,rep,name=ready,proto3" json:"ready,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitStreamsResponse) Reset() {
+	*x = AwaitStreamsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitStreamsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitStreamsResponse) ProtoMessage() {}
+
+func (x *AwaitStreamsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitStreamsResponse.ProtoReflect.Descriptor instead.
+func (*AwaitStreamsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *AwaitStreamsResponse) GetReady() []string {
+	if x != nil {
+		return x.Ready
+	}
+	return nil
+}
+
 // Consecutive messages of one sender.
 type StreamPart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4226,7 +4399,7 @@ type StreamPart struct {
 
 func (x *StreamPart) Reset() {
 	*x = StreamPart{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4238,7 +4411,7 @@ func (x *StreamPart) String() string {
 func (*StreamPart) ProtoMessage() {}
 
 func (x *StreamPart) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4251,7 +4424,7 @@ func (x *StreamPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamPart.ProtoReflect.Descriptor instead.
 func (*StreamPart) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *StreamPart) GetNode() string {
@@ -4285,7 +4458,7 @@ type CloseStreamRequest struct {
 
 func (x *CloseStreamRequest) Reset() {
 	*x = CloseStreamRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4470,7 @@ func (x *CloseStreamRequest) String() string {
 func (*CloseStreamRequest) ProtoMessage() {}
 
 func (x *CloseStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4483,7 @@ func (x *CloseStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseStreamRequest.ProtoReflect.Descriptor instead.
 func (*CloseStreamRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CloseStreamRequest) GetStream() string {
@@ -4328,7 +4501,7 @@ type CloseStreamResponse struct {
 
 func (x *CloseStreamResponse) Reset() {
 	*x = CloseStreamResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4340,7 +4513,7 @@ func (x *CloseStreamResponse) String() string {
 func (*CloseStreamResponse) ProtoMessage() {}
 
 func (x *CloseStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4353,7 +4526,7 @@ func (x *CloseStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseStreamResponse.ProtoReflect.Descriptor instead.
 func (*CloseStreamResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
 }
 
 type WatchLogRequest struct {
@@ -4370,7 +4543,7 @@ type WatchLogRequest struct {
 
 func (x *WatchLogRequest) Reset() {
 	*x = WatchLogRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4382,7 +4555,7 @@ func (x *WatchLogRequest) String() string {
 func (*WatchLogRequest) ProtoMessage() {}
 
 func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4395,7 +4568,7 @@ func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogRequest.ProtoReflect.Descriptor instead.
 func (*WatchLogRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WatchLogRequest) GetKey() string {
@@ -4429,7 +4602,7 @@ type WatchLogResponse struct {
 
 func (x *WatchLogResponse) Reset() {
 	*x = WatchLogResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4614,7 @@ func (x *WatchLogResponse) String() string {
 func (*WatchLogResponse) ProtoMessage() {}
 
 func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4627,7 @@ func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogResponse.ProtoReflect.Descriptor instead.
 func (*WatchLogResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WatchLogResponse) GetEntry() *Entry {
@@ -4481,7 +4654,7 @@ type WatchPrefixRequest struct {
 
 func (x *WatchPrefixRequest) Reset() {
 	*x = WatchPrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4493,7 +4666,7 @@ func (x *WatchPrefixRequest) String() string {
 func (*WatchPrefixRequest) ProtoMessage() {}
 
 func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4506,7 +4679,7 @@ func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixRequest.ProtoReflect.Descriptor instead.
 func (*WatchPrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WatchPrefixRequest) GetPrefix() string {
@@ -4560,7 +4733,7 @@ type WatchPrefixResponse struct {
 
 func (x *WatchPrefixResponse) Reset() {
 	*x = WatchPrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4572,7 +4745,7 @@ func (x *WatchPrefixResponse) String() string {
 func (*WatchPrefixResponse) ProtoMessage() {}
 
 func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4585,7 +4758,7 @@ func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixResponse.ProtoReflect.Descriptor instead.
 func (*WatchPrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WatchPrefixResponse) GetEntries() []*Entry {
@@ -4648,7 +4821,7 @@ type PublishRequest struct {
 
 func (x *PublishRequest) Reset() {
 	*x = PublishRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4660,7 +4833,7 @@ func (x *PublishRequest) String() string {
 func (*PublishRequest) ProtoMessage() {}
 
 func (x *PublishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4673,7 +4846,7 @@ func (x *PublishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishRequest.ProtoReflect.Descriptor instead.
 func (*PublishRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PublishRequest) GetMessages() []*TopicMessage {
@@ -4709,7 +4882,7 @@ type TopicMessage struct {
 
 func (x *TopicMessage) Reset() {
 	*x = TopicMessage{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4721,7 +4894,7 @@ func (x *TopicMessage) String() string {
 func (*TopicMessage) ProtoMessage() {}
 
 func (x *TopicMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4734,7 +4907,7 @@ func (x *TopicMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicMessage.ProtoReflect.Descriptor instead.
 func (*TopicMessage) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TopicMessage) GetTopic() string {
@@ -4759,7 +4932,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4771,7 +4944,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4784,7 +4957,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
 }
 
 type SubscribeRequest struct {
@@ -4798,7 +4971,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4810,7 +4983,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4823,7 +4996,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SubscribeRequest) GetTopic() string {
@@ -4852,7 +5025,7 @@ type SubscribeResponse struct {
 
 func (x *SubscribeResponse) Reset() {
 	*x = SubscribeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4864,7 +5037,7 @@ func (x *SubscribeResponse) String() string {
 func (*SubscribeResponse) ProtoMessage() {}
 
 func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4877,7 +5050,7 @@ func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeResponse.ProtoReflect.Descriptor instead.
 func (*SubscribeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SubscribeResponse) GetGap() bool {
@@ -4904,7 +5077,7 @@ type WatchFeedRequest struct {
 
 func (x *WatchFeedRequest) Reset() {
 	*x = WatchFeedRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4916,7 +5089,7 @@ func (x *WatchFeedRequest) String() string {
 func (*WatchFeedRequest) ProtoMessage() {}
 
 func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4929,7 +5102,7 @@ func (x *WatchFeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchFeedRequest.ProtoReflect.Descriptor instead.
 func (*WatchFeedRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *WatchFeedRequest) GetAdd() []*FeedItem {
@@ -4959,7 +5132,7 @@ type WatchFeedResponse struct {
 
 func (x *WatchFeedResponse) Reset() {
 	*x = WatchFeedResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4971,7 +5144,7 @@ func (x *WatchFeedResponse) String() string {
 func (*WatchFeedResponse) ProtoMessage() {}
 
 func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4984,7 +5157,7 @@ func (x *WatchFeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchFeedResponse.ProtoReflect.Descriptor instead.
 func (*WatchFeedResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WatchFeedResponse) GetIds() []uint32 {
@@ -5109,7 +5282,7 @@ type FeedItemsOpened struct {
 
 func (x *FeedItemsOpened) Reset() {
 	*x = FeedItemsOpened{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5121,7 +5294,7 @@ func (x *FeedItemsOpened) String() string {
 func (*FeedItemsOpened) ProtoMessage() {}
 
 func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5134,7 +5307,7 @@ func (x *FeedItemsOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedItemsOpened.ProtoReflect.Descriptor instead.
 func (*FeedItemsOpened) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
 }
 
 // The error with which an item's own stream would have ended.
@@ -5148,7 +5321,7 @@ type FeedFailure struct {
 
 func (x *FeedFailure) Reset() {
 	*x = FeedFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5160,7 +5333,7 @@ func (x *FeedFailure) String() string {
 func (*FeedFailure) ProtoMessage() {}
 
 func (x *FeedFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5173,7 +5346,7 @@ func (x *FeedFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedFailure.ProtoReflect.Descriptor instead.
 func (*FeedFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *FeedFailure) GetMessage() string {
@@ -5211,7 +5384,7 @@ type FeedItem struct {
 
 func (x *FeedItem) Reset() {
 	*x = FeedItem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5223,7 +5396,7 @@ func (x *FeedItem) String() string {
 func (*FeedItem) ProtoMessage() {}
 
 func (x *FeedItem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5236,7 +5409,7 @@ func (x *FeedItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeedItem.ProtoReflect.Descriptor instead.
 func (*FeedItem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *FeedItem) GetId() uint32 {
@@ -5316,7 +5489,7 @@ type ChangeFeedRequest struct {
 
 func (x *ChangeFeedRequest) Reset() {
 	*x = ChangeFeedRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5328,7 +5501,7 @@ func (x *ChangeFeedRequest) String() string {
 func (*ChangeFeedRequest) ProtoMessage() {}
 
 func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5341,7 +5514,7 @@ func (x *ChangeFeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeFeedRequest.ProtoReflect.Descriptor instead.
 func (*ChangeFeedRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ChangeFeedRequest) GetFeed() string {
@@ -5373,7 +5546,7 @@ type ChangeFeedResponse struct {
 
 func (x *ChangeFeedResponse) Reset() {
 	*x = ChangeFeedResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5558,7 @@ func (x *ChangeFeedResponse) String() string {
 func (*ChangeFeedResponse) ProtoMessage() {}
 
 func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5571,7 @@ func (x *ChangeFeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeFeedResponse.ProtoReflect.Descriptor instead.
 func (*ChangeFeedResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
 }
 
 type HoldLockRequest struct {
@@ -5421,7 +5594,7 @@ type HoldLockRequest struct {
 
 func (x *HoldLockRequest) Reset() {
 	*x = HoldLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5433,7 +5606,7 @@ func (x *HoldLockRequest) String() string {
 func (*HoldLockRequest) ProtoMessage() {}
 
 func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5446,7 +5619,7 @@ func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockRequest.ProtoReflect.Descriptor instead.
 func (*HoldLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *HoldLockRequest) GetName() string {
@@ -5500,7 +5673,7 @@ type HoldLockResponse struct {
 
 func (x *HoldLockResponse) Reset() {
 	*x = HoldLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5512,7 +5685,7 @@ func (x *HoldLockResponse) String() string {
 func (*HoldLockResponse) ProtoMessage() {}
 
 func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5525,7 +5698,7 @@ func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockResponse.ProtoReflect.Descriptor instead.
 func (*HoldLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *HoldLockResponse) GetToken() string {
@@ -5562,7 +5735,7 @@ type HoldSemaphoreRequest struct {
 
 func (x *HoldSemaphoreRequest) Reset() {
 	*x = HoldSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5574,7 +5747,7 @@ func (x *HoldSemaphoreRequest) String() string {
 func (*HoldSemaphoreRequest) ProtoMessage() {}
 
 func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5587,7 +5760,7 @@ func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *HoldSemaphoreRequest) GetName() string {
@@ -5640,7 +5813,7 @@ type HoldSemaphoreResponse struct {
 
 func (x *HoldSemaphoreResponse) Reset() {
 	*x = HoldSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5825,7 @@ func (x *HoldSemaphoreResponse) String() string {
 func (*HoldSemaphoreResponse) ProtoMessage() {}
 
 func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +5838,7 @@ func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *HoldSemaphoreResponse) GetOwner() string {
@@ -5692,7 +5865,7 @@ type KeepHoldRequest struct {
 
 func (x *KeepHoldRequest) Reset() {
 	*x = KeepHoldRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5704,7 +5877,7 @@ func (x *KeepHoldRequest) String() string {
 func (*KeepHoldRequest) ProtoMessage() {}
 
 func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5717,7 +5890,7 @@ func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldRequest.ProtoReflect.Descriptor instead.
 func (*KeepHoldRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *KeepHoldRequest) GetHold() string {
@@ -5738,7 +5911,7 @@ type KeepHoldResponse struct {
 
 func (x *KeepHoldResponse) Reset() {
 	*x = KeepHoldResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5750,7 +5923,7 @@ func (x *KeepHoldResponse) String() string {
 func (*KeepHoldResponse) ProtoMessage() {}
 
 func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5763,7 +5936,7 @@ func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldResponse.ProtoReflect.Descriptor instead.
 func (*KeepHoldResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *KeepHoldResponse) GetLease() *durationpb.Duration {
@@ -5797,7 +5970,7 @@ type AcquireLockRequest struct {
 
 func (x *AcquireLockRequest) Reset() {
 	*x = AcquireLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5809,7 +5982,7 @@ func (x *AcquireLockRequest) String() string {
 func (*AcquireLockRequest) ProtoMessage() {}
 
 func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5822,7 +5995,7 @@ func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockRequest.ProtoReflect.Descriptor instead.
 func (*AcquireLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AcquireLockRequest) GetName() string {
@@ -5888,7 +6061,7 @@ type AcquireLockResponse struct {
 
 func (x *AcquireLockResponse) Reset() {
 	*x = AcquireLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5900,7 +6073,7 @@ func (x *AcquireLockResponse) String() string {
 func (*AcquireLockResponse) ProtoMessage() {}
 
 func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5913,7 +6086,7 @@ func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockResponse.ProtoReflect.Descriptor instead.
 func (*AcquireLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AcquireLockResponse) GetToken() string {
@@ -5941,7 +6114,7 @@ type ReleaseLockRequest struct {
 
 func (x *ReleaseLockRequest) Reset() {
 	*x = ReleaseLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +6126,7 @@ func (x *ReleaseLockRequest) String() string {
 func (*ReleaseLockRequest) ProtoMessage() {}
 
 func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +6139,7 @@ func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ReleaseLockRequest) GetName() string {
@@ -5993,7 +6166,7 @@ type ReleaseLockResponse struct {
 
 func (x *ReleaseLockResponse) Reset() {
 	*x = ReleaseLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6005,7 +6178,7 @@ func (x *ReleaseLockResponse) String() string {
 func (*ReleaseLockResponse) ProtoMessage() {}
 
 func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6018,7 +6191,7 @@ func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ReleaseLockResponse) GetReleased() bool {
@@ -6056,7 +6229,7 @@ type AcquireSemaphoreRequest struct {
 
 func (x *AcquireSemaphoreRequest) Reset() {
 	*x = AcquireSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6068,7 +6241,7 @@ func (x *AcquireSemaphoreRequest) String() string {
 func (*AcquireSemaphoreRequest) ProtoMessage() {}
 
 func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6081,7 +6254,7 @@ func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *AcquireSemaphoreRequest) GetName() string {
@@ -6146,7 +6319,7 @@ type AcquireSemaphoreResponse struct {
 
 func (x *AcquireSemaphoreResponse) Reset() {
 	*x = AcquireSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6158,7 +6331,7 @@ func (x *AcquireSemaphoreResponse) String() string {
 func (*AcquireSemaphoreResponse) ProtoMessage() {}
 
 func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6171,7 +6344,7 @@ func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *AcquireSemaphoreResponse) GetOwner() string {
@@ -6202,7 +6375,7 @@ type ReleaseSemaphoreRequest struct {
 
 func (x *ReleaseSemaphoreRequest) Reset() {
 	*x = ReleaseSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6214,7 +6387,7 @@ func (x *ReleaseSemaphoreRequest) String() string {
 func (*ReleaseSemaphoreRequest) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6227,7 +6400,7 @@ func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ReleaseSemaphoreRequest) GetName() string {
@@ -6261,7 +6434,7 @@ type ReleaseSemaphoreResponse struct {
 
 func (x *ReleaseSemaphoreResponse) Reset() {
 	*x = ReleaseSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6273,7 +6446,7 @@ func (x *ReleaseSemaphoreResponse) String() string {
 func (*ReleaseSemaphoreResponse) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6286,7 +6459,7 @@ func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReleaseSemaphoreResponse) GetReleased() bool {
@@ -6306,7 +6479,7 @@ type CancelWaitRequest struct {
 
 func (x *CancelWaitRequest) Reset() {
 	*x = CancelWaitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6318,7 +6491,7 @@ func (x *CancelWaitRequest) String() string {
 func (*CancelWaitRequest) ProtoMessage() {}
 
 func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6331,7 +6504,7 @@ func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitRequest.ProtoReflect.Descriptor instead.
 func (*CancelWaitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CancelWaitRequest) GetWaitId() string {
@@ -6349,7 +6522,7 @@ type CancelWaitResponse struct {
 
 func (x *CancelWaitResponse) Reset() {
 	*x = CancelWaitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6361,7 +6534,7 @@ func (x *CancelWaitResponse) String() string {
 func (*CancelWaitResponse) ProtoMessage() {}
 
 func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6374,7 +6547,7 @@ func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitResponse.ProtoReflect.Descriptor instead.
 func (*CancelWaitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 type ClaimsRequest struct {
@@ -6387,7 +6560,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6399,7 +6572,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6412,7 +6585,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ClaimsRequest) GetName() string {
@@ -6438,7 +6611,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6450,7 +6623,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6463,7 +6636,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ClaimsResponse) GetLeaseLeft() *durationpb.Duration {
@@ -6519,7 +6692,7 @@ type ClaimStatus struct {
 
 func (x *ClaimStatus) Reset() {
 	*x = ClaimStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6531,7 +6704,7 @@ func (x *ClaimStatus) String() string {
 func (*ClaimStatus) ProtoMessage() {}
 
 func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6544,7 +6717,7 @@ func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimStatus.ProtoReflect.Descriptor instead.
 func (*ClaimStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ClaimStatus) GetName() string {
@@ -6624,7 +6797,7 @@ type Claimant struct {
 
 func (x *Claimant) Reset() {
 	*x = Claimant{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6636,7 +6809,7 @@ func (x *Claimant) String() string {
 func (*Claimant) ProtoMessage() {}
 
 func (x *Claimant) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6649,7 +6822,7 @@ func (x *Claimant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claimant.ProtoReflect.Descriptor instead.
 func (*Claimant) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Claimant) GetNode() string {
@@ -6705,7 +6878,7 @@ type RevokeLockRequest struct {
 
 func (x *RevokeLockRequest) Reset() {
 	*x = RevokeLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6717,7 +6890,7 @@ func (x *RevokeLockRequest) String() string {
 func (*RevokeLockRequest) ProtoMessage() {}
 
 func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6730,7 +6903,7 @@ func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockRequest.ProtoReflect.Descriptor instead.
 func (*RevokeLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RevokeLockRequest) GetName() string {
@@ -6759,7 +6932,7 @@ type RevokeLockResponse struct {
 
 func (x *RevokeLockResponse) Reset() {
 	*x = RevokeLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6771,7 +6944,7 @@ func (x *RevokeLockResponse) String() string {
 func (*RevokeLockResponse) ProtoMessage() {}
 
 func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6784,7 +6957,7 @@ func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockResponse.ProtoReflect.Descriptor instead.
 func (*RevokeLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RevokeLockResponse) GetHolder() *Claimant {
@@ -6813,7 +6986,7 @@ type RevokePermitRequest struct {
 
 func (x *RevokePermitRequest) Reset() {
 	*x = RevokePermitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6825,7 +6998,7 @@ func (x *RevokePermitRequest) String() string {
 func (*RevokePermitRequest) ProtoMessage() {}
 
 func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6838,7 +7011,7 @@ func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RevokePermitRequest) GetName() string {
@@ -6867,7 +7040,7 @@ type RevokePermitResponse struct {
 
 func (x *RevokePermitResponse) Reset() {
 	*x = RevokePermitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7052,7 @@ func (x *RevokePermitResponse) String() string {
 func (*RevokePermitResponse) ProtoMessage() {}
 
 func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7065,7 @@ func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RevokePermitResponse) GetHolder() *Claimant {
@@ -6922,7 +7095,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6934,7 +7107,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6947,7 +7120,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -6978,7 +7151,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6990,7 +7163,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7003,7 +7176,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *StepDownResponse) GetFormer() string {
@@ -7035,7 +7208,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7047,7 +7220,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7060,7 +7233,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 type ShardsResponse struct {
@@ -7075,7 +7248,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7087,7 +7260,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7100,7 +7273,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ShardsResponse) GetShards() uint32 {
@@ -7130,7 +7303,7 @@ type ShardOwner struct {
 
 func (x *ShardOwner) Reset() {
 	*x = ShardOwner{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7142,7 +7315,7 @@ func (x *ShardOwner) String() string {
 func (*ShardOwner) ProtoMessage() {}
 
 func (x *ShardOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7155,7 +7328,7 @@ func (x *ShardOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwner.ProtoReflect.Descriptor instead.
 func (*ShardOwner) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ShardOwner) GetAddress() string {
@@ -7180,7 +7353,7 @@ type StatePrefixesRequest struct {
 
 func (x *StatePrefixesRequest) Reset() {
 	*x = StatePrefixesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7192,7 +7365,7 @@ func (x *StatePrefixesRequest) String() string {
 func (*StatePrefixesRequest) ProtoMessage() {}
 
 func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7205,7 +7378,7 @@ func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesRequest.ProtoReflect.Descriptor instead.
 func (*StatePrefixesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 type StatePrefixesResponse struct {
@@ -7218,7 +7391,7 @@ type StatePrefixesResponse struct {
 
 func (x *StatePrefixesResponse) Reset() {
 	*x = StatePrefixesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7230,7 +7403,7 @@ func (x *StatePrefixesResponse) String() string {
 func (*StatePrefixesResponse) ProtoMessage() {}
 
 func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7243,7 +7416,7 @@ func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesResponse.ProtoReflect.Descriptor instead.
 func (*StatePrefixesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *StatePrefixesResponse) GetPrefixes() []string {
@@ -7264,7 +7437,7 @@ type AddStatePrefixRequest struct {
 
 func (x *AddStatePrefixRequest) Reset() {
 	*x = AddStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7276,7 +7449,7 @@ func (x *AddStatePrefixRequest) String() string {
 func (*AddStatePrefixRequest) ProtoMessage() {}
 
 func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7289,7 +7462,7 @@ func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *AddStatePrefixRequest) GetPrefix() string {
@@ -7316,7 +7489,7 @@ type AddStatePrefixResponse struct {
 
 func (x *AddStatePrefixResponse) Reset() {
 	*x = AddStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7328,7 +7501,7 @@ func (x *AddStatePrefixResponse) String() string {
 func (*AddStatePrefixResponse) ProtoMessage() {}
 
 func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7341,7 +7514,7 @@ func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *AddStatePrefixResponse) GetAdded() bool {
@@ -7360,7 +7533,7 @@ type RemoveStatePrefixRequest struct {
 
 func (x *RemoveStatePrefixRequest) Reset() {
 	*x = RemoveStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7372,7 +7545,7 @@ func (x *RemoveStatePrefixRequest) String() string {
 func (*RemoveStatePrefixRequest) ProtoMessage() {}
 
 func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7385,7 +7558,7 @@ func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *RemoveStatePrefixRequest) GetPrefix() string {
@@ -7403,7 +7576,7 @@ type RemoveStatePrefixResponse struct {
 
 func (x *RemoveStatePrefixResponse) Reset() {
 	*x = RemoveStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7415,7 +7588,7 @@ func (x *RemoveStatePrefixResponse) String() string {
 func (*RemoveStatePrefixResponse) ProtoMessage() {}
 
 func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7428,7 +7601,7 @@ func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 type AlarmCountsRequest struct {
@@ -7439,7 +7612,7 @@ type AlarmCountsRequest struct {
 
 func (x *AlarmCountsRequest) Reset() {
 	*x = AlarmCountsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7451,7 +7624,7 @@ func (x *AlarmCountsRequest) String() string {
 func (*AlarmCountsRequest) ProtoMessage() {}
 
 func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7464,7 +7637,7 @@ func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmCountsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 type AlarmCountsResponse struct {
@@ -7479,7 +7652,7 @@ type AlarmCountsResponse struct {
 
 func (x *AlarmCountsResponse) Reset() {
 	*x = AlarmCountsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7491,7 +7664,7 @@ func (x *AlarmCountsResponse) String() string {
 func (*AlarmCountsResponse) ProtoMessage() {}
 
 func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7504,7 +7677,7 @@ func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmCountsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *AlarmCountsResponse) GetPrefixes() []*PrefixAlarms {
@@ -7540,7 +7713,7 @@ type PrefixAlarms struct {
 
 func (x *PrefixAlarms) Reset() {
 	*x = PrefixAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7552,7 +7725,7 @@ func (x *PrefixAlarms) String() string {
 func (*PrefixAlarms) ProtoMessage() {}
 
 func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7565,7 +7738,7 @@ func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrefixAlarms.ProtoReflect.Descriptor instead.
 func (*PrefixAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PrefixAlarms) GetPrefix() string {
@@ -7619,7 +7792,7 @@ type LateAlarmCause struct {
 
 func (x *LateAlarmCause) Reset() {
 	*x = LateAlarmCause{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7631,7 +7804,7 @@ func (x *LateAlarmCause) String() string {
 func (*LateAlarmCause) ProtoMessage() {}
 
 func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7644,7 +7817,7 @@ func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LateAlarmCause.ProtoReflect.Descriptor instead.
 func (*LateAlarmCause) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *LateAlarmCause) GetText() string {
@@ -7691,7 +7864,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7703,7 +7876,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7716,7 +7889,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AlarmsRequest) GetPrefix() string {
@@ -7759,7 +7932,7 @@ type AlarmsResponse struct {
 
 func (x *AlarmsResponse) Reset() {
 	*x = AlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7771,7 +7944,7 @@ func (x *AlarmsResponse) String() string {
 func (*AlarmsResponse) ProtoMessage() {}
 
 func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7784,7 +7957,7 @@ func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *AlarmsResponse) GetAlarms() []*AlarmStatus {
@@ -7819,7 +7992,7 @@ type AlarmStatus struct {
 
 func (x *AlarmStatus) Reset() {
 	*x = AlarmStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7831,7 +8004,7 @@ func (x *AlarmStatus) String() string {
 func (*AlarmStatus) ProtoMessage() {}
 
 func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7844,7 +8017,7 @@ func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmStatus.ProtoReflect.Descriptor instead.
 func (*AlarmStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *AlarmStatus) GetKey() string {
@@ -7894,7 +8067,7 @@ type RetryAlarmsRequest struct {
 
 func (x *RetryAlarmsRequest) Reset() {
 	*x = RetryAlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7906,7 +8079,7 @@ func (x *RetryAlarmsRequest) String() string {
 func (*RetryAlarmsRequest) ProtoMessage() {}
 
 func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7919,7 +8092,7 @@ func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsRequest.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RetryAlarmsRequest) GetPrefix() string {
@@ -7948,7 +8121,7 @@ type RetryAlarmsResponse struct {
 
 func (x *RetryAlarmsResponse) Reset() {
 	*x = RetryAlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7960,7 +8133,7 @@ func (x *RetryAlarmsResponse) String() string {
 func (*RetryAlarmsResponse) ProtoMessage() {}
 
 func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7973,7 +8146,7 @@ func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsResponse.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RetryAlarmsResponse) GetRetried() uint32 {
@@ -7998,7 +8171,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8010,7 +8183,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8023,7 +8196,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 type SchedulesResponse struct {
@@ -8036,7 +8209,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8048,7 +8221,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8061,7 +8234,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -8096,7 +8269,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8108,7 +8281,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8121,7 +8294,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -8206,7 +8379,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8218,7 +8391,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8231,7 +8404,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -8300,7 +8473,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8312,7 +8485,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8325,7 +8498,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -8345,7 +8518,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8357,7 +8530,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8370,7 +8543,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -8390,7 +8563,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8402,7 +8575,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8415,7 +8588,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -8435,7 +8608,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8447,7 +8620,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8460,7 +8633,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -8480,7 +8653,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8492,7 +8665,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8505,7 +8678,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -8525,7 +8698,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8537,7 +8710,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8550,7 +8723,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -8570,7 +8743,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8582,7 +8755,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8595,7 +8768,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -8615,7 +8788,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8627,7 +8800,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8640,7 +8813,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -8660,7 +8833,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8672,7 +8845,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8685,7 +8858,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -8703,7 +8876,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8715,7 +8888,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8728,7 +8901,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 type AcquireRunRequest struct {
@@ -8763,7 +8936,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8775,7 +8948,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8788,7 +8961,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -8889,7 +9062,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8901,7 +9074,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8914,7 +9087,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -8971,7 +9144,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8983,7 +9156,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8996,7 +9169,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -9026,7 +9199,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9038,7 +9211,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9051,7 +9224,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -9086,7 +9259,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9098,7 +9271,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9111,7 +9284,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -9152,7 +9325,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9164,7 +9337,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9177,7 +9350,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -9202,7 +9375,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9214,7 +9387,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9227,7 +9400,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -9265,7 +9438,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9277,7 +9450,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9290,7 +9463,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -9329,7 +9502,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9341,7 +9514,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9354,7 +9527,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -9416,7 +9589,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9428,7 +9601,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9441,7 +9614,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -9562,7 +9735,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9574,7 +9747,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9587,7 +9760,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -9622,7 +9795,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9634,7 +9807,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9647,7 +9820,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -9675,7 +9848,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9687,7 +9860,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9700,7 +9873,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -9726,7 +9899,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9738,7 +9911,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9751,7 +9924,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -9769,7 +9942,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9781,7 +9954,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9794,7 +9967,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 type SpillStatsRequest struct {
@@ -9807,7 +9980,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9819,7 +9992,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9832,7 +10005,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -9851,7 +10024,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9863,7 +10036,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9876,7 +10049,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -9897,7 +10070,7 @@ type SpillOpenRequest struct {
 
 func (x *SpillOpenRequest) Reset() {
 	*x = SpillOpenRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9909,7 +10082,7 @@ func (x *SpillOpenRequest) String() string {
 func (*SpillOpenRequest) ProtoMessage() {}
 
 func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9922,7 +10095,7 @@ func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
 func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *SpillOpenRequest) GetName() string {
@@ -9948,7 +10121,7 @@ type SpillOpenResponse struct {
 
 func (x *SpillOpenResponse) Reset() {
 	*x = SpillOpenResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9960,7 +10133,7 @@ func (x *SpillOpenResponse) String() string {
 func (*SpillOpenResponse) ProtoMessage() {}
 
 func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9973,7 +10146,7 @@ func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
 func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *SpillOpenResponse) GetStore() *SpillStatus {
@@ -9993,7 +10166,7 @@ type SpillFindRequest struct {
 
 func (x *SpillFindRequest) Reset() {
 	*x = SpillFindRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10005,7 +10178,7 @@ func (x *SpillFindRequest) String() string {
 func (*SpillFindRequest) ProtoMessage() {}
 
 func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10018,7 +10191,7 @@ func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
 func (*SpillFindRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *SpillFindRequest) GetStore() string {
@@ -10037,7 +10210,7 @@ type SpillFindResponse struct {
 
 func (x *SpillFindResponse) Reset() {
 	*x = SpillFindResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10049,7 +10222,7 @@ func (x *SpillFindResponse) String() string {
 func (*SpillFindResponse) ProtoMessage() {}
 
 func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10062,7 +10235,7 @@ func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
 func (*SpillFindResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *SpillFindResponse) GetStore() *SpillStatus {
@@ -10089,7 +10262,7 @@ type SpillAppendRequest struct {
 
 func (x *SpillAppendRequest) Reset() {
 	*x = SpillAppendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10101,7 +10274,7 @@ func (x *SpillAppendRequest) String() string {
 func (*SpillAppendRequest) ProtoMessage() {}
 
 func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10114,7 +10287,7 @@ func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
 func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *SpillAppendRequest) GetHandle() string {
@@ -10155,7 +10328,7 @@ type SpillAppendResponse struct {
 
 func (x *SpillAppendResponse) Reset() {
 	*x = SpillAppendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10167,7 +10340,7 @@ func (x *SpillAppendResponse) String() string {
 func (*SpillAppendResponse) ProtoMessage() {}
 
 func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10180,7 +10353,7 @@ func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
 func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *SpillAppendResponse) GetWriter() uint64 {
@@ -10204,7 +10377,7 @@ type SpillFetchRequest struct {
 
 func (x *SpillFetchRequest) Reset() {
 	*x = SpillFetchRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10216,7 +10389,7 @@ func (x *SpillFetchRequest) String() string {
 func (*SpillFetchRequest) ProtoMessage() {}
 
 func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10229,7 +10402,7 @@ func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
 func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *SpillFetchRequest) GetHandle() string {
@@ -10265,7 +10438,7 @@ type SpillFetchResponse struct {
 
 func (x *SpillFetchResponse) Reset() {
 	*x = SpillFetchResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10277,7 +10450,7 @@ func (x *SpillFetchResponse) String() string {
 func (*SpillFetchResponse) ProtoMessage() {}
 
 func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10290,7 +10463,7 @@ func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
 func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *SpillFetchResponse) GetRecords() *ByteBatch {
@@ -10317,7 +10490,7 @@ type SpillFreeRequest struct {
 
 func (x *SpillFreeRequest) Reset() {
 	*x = SpillFreeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10329,7 +10502,7 @@ func (x *SpillFreeRequest) String() string {
 func (*SpillFreeRequest) ProtoMessage() {}
 
 func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10342,7 +10515,7 @@ func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
 func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *SpillFreeRequest) GetHandle() string {
@@ -10360,7 +10533,7 @@ type SpillFreeResponse struct {
 
 func (x *SpillFreeResponse) Reset() {
 	*x = SpillFreeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10372,7 +10545,7 @@ func (x *SpillFreeResponse) String() string {
 func (*SpillFreeResponse) ProtoMessage() {}
 
 func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10385,7 +10558,7 @@ func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
 func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 type BatchReadsRequest struct {
@@ -10398,7 +10571,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10410,7 +10583,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10423,7 +10596,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -10443,7 +10616,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10455,7 +10628,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10468,7 +10641,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -10488,7 +10661,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10500,7 +10673,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10513,7 +10686,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -10533,7 +10706,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10545,7 +10718,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10558,7 +10731,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -10578,7 +10751,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10590,7 +10763,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10603,7 +10776,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -10623,7 +10796,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10635,7 +10808,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10648,7 +10821,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -10677,7 +10850,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10689,7 +10862,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10702,7 +10875,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -10757,7 +10930,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10769,7 +10942,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10782,7 +10955,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -10866,7 +11039,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10878,7 +11051,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10891,7 +11064,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -10932,7 +11105,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10944,7 +11117,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10957,7 +11130,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -10990,7 +11163,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11002,7 +11175,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11015,7 +11188,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -11043,7 +11216,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11055,7 +11228,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11068,7 +11241,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -11136,7 +11309,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11148,7 +11321,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11161,7 +11334,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -11262,7 +11435,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11274,7 +11447,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11287,7 +11460,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -11350,7 +11523,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11362,7 +11535,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11375,7 +11548,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -11426,7 +11599,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11438,7 +11611,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11451,7 +11624,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -11509,7 +11682,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11521,7 +11694,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11534,7 +11707,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -11577,7 +11750,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11589,7 +11762,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11602,7 +11775,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -11676,7 +11849,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11688,7 +11861,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11701,7 +11874,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -11743,7 +11916,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11755,7 +11928,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11768,7 +11941,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -11845,7 +12018,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11857,7 +12030,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11870,7 +12043,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -11985,14 +12158,16 @@ type DeliveredStream struct {
 	// Id of the stream, for those calls.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The sender's data for the handler.
-	Metadata      map[string]string `protobuf:"bytes,2,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Metadata map[string]string `protobuf:"bytes,2,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// See WriteStreamResponse.batch_bytes.
+	BatchBytes    uint32 `protobuf:"varint,3,opt,name=batch_bytes,json=batchBytes,proto3" json:"batch_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12004,7 +12179,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12017,7 +12192,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -12032,6 +12207,13 @@ func (x *DeliveredStream) GetMetadata() map[string]string {
 		return x.Metadata
 	}
 	return nil
+}
+
+func (x *DeliveredStream) GetBatchBytes() uint32 {
+	if x != nil {
+		return x.BatchBytes
+	}
+	return 0
 }
 
 // What a handler of states gets besides the message.
@@ -12053,7 +12235,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12065,7 +12247,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12078,7 +12260,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -12137,7 +12319,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12149,7 +12331,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12162,7 +12344,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *StepChange) GetState() string {
@@ -12213,7 +12395,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12225,7 +12407,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12238,7 +12420,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Rejection) GetCode() string {
@@ -12267,7 +12449,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12279,7 +12461,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12292,7 +12474,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -12331,7 +12513,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12343,7 +12525,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12356,7 +12538,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -12447,7 +12629,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12459,7 +12641,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12472,7 +12654,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 type DetachRequest struct {
@@ -12487,7 +12669,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12499,7 +12681,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12512,7 +12694,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -12537,7 +12719,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12549,7 +12731,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12562,7 +12744,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 type LookUpSharderRequest struct {
@@ -12578,7 +12760,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12590,7 +12772,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12603,7 +12785,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -12637,7 +12819,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12649,7 +12831,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12662,7 +12844,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -12700,7 +12882,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12712,7 +12894,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12725,7 +12907,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -12804,7 +12986,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12816,7 +12998,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12829,7 +13011,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -13159,25 +13341,40 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\rStreamMembers\x12\x1b\n" +
 	"\tskip_self\x18\x01 \x01(\bR\bskipSelf\x12 \n" +
 	"\fonly_send_to\x18\x02 \x03(\tR\n" +
-	"onlySendTo\"X\n" +
+	"onlySendTo\"y\n" +
 	"\x12OpenStreamResponse\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n" +
-	"\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\"\x8e\x01\n" +
+	"\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\x12\x1f\n" +
+	"\vbatch_bytes\x18\x03 \x01(\rR\n" +
+	"batchBytes\"\xa6\x01\n" +
 	"\x12WriteStreamRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x122\n" +
 	"\bmessages\x18\x03 \x01(\v2\x16.hedgerow.v1.ByteBatchR\bmessages\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\bR\x03end\"I\n" +
+	"\x03end\x18\x04 \x01(\bR\x03end\x12\x16\n" +
+	"\x06offers\x18\x05 \x01(\bR\x06offers\"~\n" +
 	"\x13WriteStreamResponse\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x16\n" +
-	"\x06closed\x18\x02 \x01(\bR\x06closed\"G\n" +
+	"\x06closed\x18\x02 \x01(\bR\x06closed\x12\x12\n" +
+	"\x04full\x18\x03 \x01(\bR\x04full\x12\x1f\n" +
+	"\vbatch_bytes\x18\x04 \x01(\rR\n" +
+	"batchBytes\"\x88\x01\n" +
 	"\x11ReadStreamRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
-	"\bsequence\x18\x02 \x01(\x04R\bsequence\"\x8b\x01\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x1a\n" +
+	"\breceived\x18\x03 \x01(\x04R\breceived\x12#\n" +
+	"\roffered_bytes\x18\x04 \x01(\rR\fofferedBytes\"\xd8\x01\n" +
 	"\x12ReadStreamResponse\x12-\n" +
 	"\x05parts\x18\x01 \x03(\v2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x124\n" +
-	"\afailure\x18\x03 \x01(\v2\x1a.hedgerow.v1.StreamFailureR\afailure\"\x8a\x01\n" +
+	"\afailure\x18\x03 \x01(\v2\x1a.hedgerow.v1.StreamFailureR\afailure\x12\x12\n" +
+	"\x04idle\x18\x04 \x01(\bR\x04idle\x12#\n" +
+	"\rwants_receipt\x18\x05 \x01(\bR\fwantsReceipt\x12\x12\n" +
+	"\x04full\x18\x06 \x01(\bR\x04full\"/\n" +
+	"\x13AwaitStreamsRequest\x12\x18\n" +
+	"\astreams\x18\x01 \x03(\tR\astreams\",\n" +
+	"\x14AwaitStreamsResponse\x12\x14\n" +
+	"\x05ready\x18\x01 \x03(\tR\x05ready\"\x8a\x01\n" +
 	"\n" +
 	"StreamPart\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x122\n" +
@@ -13729,10 +13926,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"tracestate\x18\r \x01(\tR\n" +
 	"tracestate\x12*\n" +
 	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\x124\n" +
-	"\x06stream\x18\x0f \x01(\v2\x1c.hedgerow.v1.DeliveredStreamR\x06stream\"\xa6\x01\n" +
+	"\x06stream\x18\x0f \x01(\v2\x1c.hedgerow.v1.DeliveredStreamR\x06stream\"\xc7\x01\n" +
 	"\x0fDeliveredStream\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12F\n" +
-	"\bmetadata\x18\x02 \x03(\v2*.hedgerow.v1.DeliveredStream.MetadataEntryR\bmetadata\x1a;\n" +
+	"\bmetadata\x18\x02 \x03(\v2*.hedgerow.v1.DeliveredStream.MetadataEntryR\bmetadata\x12\x1f\n" +
+	"\vbatch_bytes\x18\x03 \x01(\rR\n" +
+	"batchBytes\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x01\n" +
@@ -13811,7 +14010,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x032\x86,\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\xdb,\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -13831,7 +14030,8 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"OpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n" +
 	"\vWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n" +
 	"\n" +
-	"ReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12P\n" +
+	"ReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12S\n" +
+	"\fAwaitStreams\x12 .hedgerow.v1.AwaitStreamsRequest\x1a!.hedgerow.v1.AwaitStreamsResponse\x12P\n" +
 	"\vCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n" +
 	"\fWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n" +
 	"\bWatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n" +
@@ -13910,7 +14110,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 202)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 204)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                   // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                 // 1: hedgerow.v1.DeliveryKind
@@ -13972,315 +14172,317 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*WriteStreamResponse)(nil),       // 57: hedgerow.v1.WriteStreamResponse
 	(*ReadStreamRequest)(nil),         // 58: hedgerow.v1.ReadStreamRequest
 	(*ReadStreamResponse)(nil),        // 59: hedgerow.v1.ReadStreamResponse
-	(*StreamPart)(nil),                // 60: hedgerow.v1.StreamPart
-	(*CloseStreamRequest)(nil),        // 61: hedgerow.v1.CloseStreamRequest
-	(*CloseStreamResponse)(nil),       // 62: hedgerow.v1.CloseStreamResponse
-	(*WatchLogRequest)(nil),           // 63: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),          // 64: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),        // 65: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),       // 66: hedgerow.v1.WatchPrefixResponse
-	(*PublishRequest)(nil),            // 67: hedgerow.v1.PublishRequest
-	(*TopicMessage)(nil),              // 68: hedgerow.v1.TopicMessage
-	(*PublishResponse)(nil),           // 69: hedgerow.v1.PublishResponse
-	(*SubscribeRequest)(nil),          // 70: hedgerow.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),         // 71: hedgerow.v1.SubscribeResponse
-	(*WatchFeedRequest)(nil),          // 72: hedgerow.v1.WatchFeedRequest
-	(*WatchFeedResponse)(nil),         // 73: hedgerow.v1.WatchFeedResponse
-	(*FeedItemsOpened)(nil),           // 74: hedgerow.v1.FeedItemsOpened
-	(*FeedFailure)(nil),               // 75: hedgerow.v1.FeedFailure
-	(*FeedItem)(nil),                  // 76: hedgerow.v1.FeedItem
-	(*ChangeFeedRequest)(nil),         // 77: hedgerow.v1.ChangeFeedRequest
-	(*ChangeFeedResponse)(nil),        // 78: hedgerow.v1.ChangeFeedResponse
-	(*HoldLockRequest)(nil),           // 79: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),          // 80: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),      // 81: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),     // 82: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),           // 83: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),          // 84: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),        // 85: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),       // 86: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),        // 87: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),       // 88: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),   // 89: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil),  // 90: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),   // 91: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil),  // 92: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),         // 93: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),        // 94: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),             // 95: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),            // 96: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),               // 97: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                  // 98: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),         // 99: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),        // 100: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),       // 101: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),      // 102: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),           // 103: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),          // 104: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),             // 105: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),            // 106: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),                // 107: hedgerow.v1.ShardOwner
-	(*StatePrefixesRequest)(nil),      // 108: hedgerow.v1.StatePrefixesRequest
-	(*StatePrefixesResponse)(nil),     // 109: hedgerow.v1.StatePrefixesResponse
-	(*AddStatePrefixRequest)(nil),     // 110: hedgerow.v1.AddStatePrefixRequest
-	(*AddStatePrefixResponse)(nil),    // 111: hedgerow.v1.AddStatePrefixResponse
-	(*RemoveStatePrefixRequest)(nil),  // 112: hedgerow.v1.RemoveStatePrefixRequest
-	(*RemoveStatePrefixResponse)(nil), // 113: hedgerow.v1.RemoveStatePrefixResponse
-	(*AlarmCountsRequest)(nil),        // 114: hedgerow.v1.AlarmCountsRequest
-	(*AlarmCountsResponse)(nil),       // 115: hedgerow.v1.AlarmCountsResponse
-	(*PrefixAlarms)(nil),              // 116: hedgerow.v1.PrefixAlarms
-	(*LateAlarmCause)(nil),            // 117: hedgerow.v1.LateAlarmCause
-	(*AlarmsRequest)(nil),             // 118: hedgerow.v1.AlarmsRequest
-	(*AlarmsResponse)(nil),            // 119: hedgerow.v1.AlarmsResponse
-	(*AlarmStatus)(nil),               // 120: hedgerow.v1.AlarmStatus
-	(*RetryAlarmsRequest)(nil),        // 121: hedgerow.v1.RetryAlarmsRequest
-	(*RetryAlarmsResponse)(nil),       // 122: hedgerow.v1.RetryAlarmsResponse
-	(*SchedulesRequest)(nil),          // 123: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),         // 124: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),            // 125: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                 // 126: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),       // 127: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),      // 128: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),        // 129: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),       // 130: hedgerow.v1.RunScheduleResponse
-	(*PauseScheduleRequest)(nil),      // 131: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),     // 132: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),     // 133: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),    // 134: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),     // 135: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),    // 136: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),         // 137: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),        // 138: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),           // 139: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),          // 140: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),          // 141: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),         // 142: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),         // 143: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),               // 144: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),        // 145: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),               // 146: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                 // 147: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),          // 148: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),         // 149: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),         // 150: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),        // 151: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),         // 152: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),        // 153: hedgerow.v1.SpillStatsResponse
-	(*SpillOpenRequest)(nil),          // 154: hedgerow.v1.SpillOpenRequest
-	(*SpillOpenResponse)(nil),         // 155: hedgerow.v1.SpillOpenResponse
-	(*SpillFindRequest)(nil),          // 156: hedgerow.v1.SpillFindRequest
-	(*SpillFindResponse)(nil),         // 157: hedgerow.v1.SpillFindResponse
-	(*SpillAppendRequest)(nil),        // 158: hedgerow.v1.SpillAppendRequest
-	(*SpillAppendResponse)(nil),       // 159: hedgerow.v1.SpillAppendResponse
-	(*SpillFetchRequest)(nil),         // 160: hedgerow.v1.SpillFetchRequest
-	(*SpillFetchResponse)(nil),        // 161: hedgerow.v1.SpillFetchResponse
-	(*SpillFreeRequest)(nil),          // 162: hedgerow.v1.SpillFreeRequest
-	(*SpillFreeResponse)(nil),         // 163: hedgerow.v1.SpillFreeResponse
-	(*BatchReadsRequest)(nil),         // 164: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),        // 165: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),        // 166: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),       // 167: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),        // 168: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),       // 169: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),               // 170: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),             // 171: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),              // 172: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),             // 173: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),             // 174: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),              // 175: hedgerow.v1.StateHandler
-	(*AttachResponse)(nil),            // 176: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),    // 177: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),              // 178: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),   // 179: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                    // 180: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),              // 181: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),    // 182: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),   // 183: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                  // 184: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),           // 185: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                 // 186: hedgerow.v1.StepInput
-	(*StepChange)(nil),                // 187: hedgerow.v1.StepChange
-	(*Rejection)(nil),                 // 188: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),   // 189: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),            // 190: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),  // 191: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),             // 192: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),            // 193: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),      // 194: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),     // 195: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),               // 196: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),               // 197: hedgerow.v1.LostRecords
-	nil,                               // 198: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                               // 199: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                               // 200: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                               // 201: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                               // 202: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                               // 203: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),     // 204: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),       // 205: google.protobuf.Duration
+	(*AwaitStreamsRequest)(nil),       // 60: hedgerow.v1.AwaitStreamsRequest
+	(*AwaitStreamsResponse)(nil),      // 61: hedgerow.v1.AwaitStreamsResponse
+	(*StreamPart)(nil),                // 62: hedgerow.v1.StreamPart
+	(*CloseStreamRequest)(nil),        // 63: hedgerow.v1.CloseStreamRequest
+	(*CloseStreamResponse)(nil),       // 64: hedgerow.v1.CloseStreamResponse
+	(*WatchLogRequest)(nil),           // 65: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),          // 66: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),        // 67: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),       // 68: hedgerow.v1.WatchPrefixResponse
+	(*PublishRequest)(nil),            // 69: hedgerow.v1.PublishRequest
+	(*TopicMessage)(nil),              // 70: hedgerow.v1.TopicMessage
+	(*PublishResponse)(nil),           // 71: hedgerow.v1.PublishResponse
+	(*SubscribeRequest)(nil),          // 72: hedgerow.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),         // 73: hedgerow.v1.SubscribeResponse
+	(*WatchFeedRequest)(nil),          // 74: hedgerow.v1.WatchFeedRequest
+	(*WatchFeedResponse)(nil),         // 75: hedgerow.v1.WatchFeedResponse
+	(*FeedItemsOpened)(nil),           // 76: hedgerow.v1.FeedItemsOpened
+	(*FeedFailure)(nil),               // 77: hedgerow.v1.FeedFailure
+	(*FeedItem)(nil),                  // 78: hedgerow.v1.FeedItem
+	(*ChangeFeedRequest)(nil),         // 79: hedgerow.v1.ChangeFeedRequest
+	(*ChangeFeedResponse)(nil),        // 80: hedgerow.v1.ChangeFeedResponse
+	(*HoldLockRequest)(nil),           // 81: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),          // 82: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),      // 83: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),     // 84: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),           // 85: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),          // 86: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),        // 87: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),       // 88: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),        // 89: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),       // 90: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),   // 91: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil),  // 92: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),   // 93: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil),  // 94: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),         // 95: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),        // 96: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),             // 97: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),            // 98: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),               // 99: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                  // 100: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),         // 101: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),        // 102: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),       // 103: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),      // 104: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),           // 105: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),          // 106: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),             // 107: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),            // 108: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),                // 109: hedgerow.v1.ShardOwner
+	(*StatePrefixesRequest)(nil),      // 110: hedgerow.v1.StatePrefixesRequest
+	(*StatePrefixesResponse)(nil),     // 111: hedgerow.v1.StatePrefixesResponse
+	(*AddStatePrefixRequest)(nil),     // 112: hedgerow.v1.AddStatePrefixRequest
+	(*AddStatePrefixResponse)(nil),    // 113: hedgerow.v1.AddStatePrefixResponse
+	(*RemoveStatePrefixRequest)(nil),  // 114: hedgerow.v1.RemoveStatePrefixRequest
+	(*RemoveStatePrefixResponse)(nil), // 115: hedgerow.v1.RemoveStatePrefixResponse
+	(*AlarmCountsRequest)(nil),        // 116: hedgerow.v1.AlarmCountsRequest
+	(*AlarmCountsResponse)(nil),       // 117: hedgerow.v1.AlarmCountsResponse
+	(*PrefixAlarms)(nil),              // 118: hedgerow.v1.PrefixAlarms
+	(*LateAlarmCause)(nil),            // 119: hedgerow.v1.LateAlarmCause
+	(*AlarmsRequest)(nil),             // 120: hedgerow.v1.AlarmsRequest
+	(*AlarmsResponse)(nil),            // 121: hedgerow.v1.AlarmsResponse
+	(*AlarmStatus)(nil),               // 122: hedgerow.v1.AlarmStatus
+	(*RetryAlarmsRequest)(nil),        // 123: hedgerow.v1.RetryAlarmsRequest
+	(*RetryAlarmsResponse)(nil),       // 124: hedgerow.v1.RetryAlarmsResponse
+	(*SchedulesRequest)(nil),          // 125: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),         // 126: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),            // 127: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                 // 128: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),       // 129: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),      // 130: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),        // 131: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),       // 132: hedgerow.v1.RunScheduleResponse
+	(*PauseScheduleRequest)(nil),      // 133: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),     // 134: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),     // 135: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),    // 136: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),     // 137: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),    // 138: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),         // 139: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),        // 140: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),           // 141: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),          // 142: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),          // 143: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),         // 144: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),         // 145: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),               // 146: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),        // 147: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),               // 148: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                 // 149: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),          // 150: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),         // 151: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),         // 152: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),        // 153: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),         // 154: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),        // 155: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),          // 156: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),         // 157: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),          // 158: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),         // 159: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),        // 160: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),       // 161: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),         // 162: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),        // 163: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),          // 164: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),         // 165: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),         // 166: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),        // 167: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),        // 168: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),       // 169: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),        // 170: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),       // 171: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),               // 172: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),             // 173: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),              // 174: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),             // 175: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),             // 176: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),              // 177: hedgerow.v1.StateHandler
+	(*AttachResponse)(nil),            // 178: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),    // 179: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),              // 180: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),   // 181: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                    // 182: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),              // 183: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),    // 184: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),   // 185: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                  // 186: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),           // 187: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                 // 188: hedgerow.v1.StepInput
+	(*StepChange)(nil),                // 189: hedgerow.v1.StepChange
+	(*Rejection)(nil),                 // 190: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),   // 191: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),            // 192: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),  // 193: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),             // 194: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),            // 195: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),      // 196: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),     // 197: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),               // 198: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),               // 199: hedgerow.v1.LostRecords
+	nil,                               // 200: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                               // 201: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                               // 202: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                               // 203: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                               // 204: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                               // 205: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),     // 206: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 207: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	15,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	14,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	9,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	204, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	206, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	5,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	4,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	6,   // 6: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
 	8,   // 7: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	7,   // 8: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	205, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	207, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	10,  // 10: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	11,  // 11: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	198, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	200, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	13,  // 13: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	12,  // 14: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	205, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	207, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	15,  // 16: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	19,  // 17: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	204, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	204, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	206, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	206, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	22,  // 20: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	23,  // 21: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	19,  // 22: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	204, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	205, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	204, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	206, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	207, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	206, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 26: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	204, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	204, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	206, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	206, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 29: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	204, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	204, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	206, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	206, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	31,  // 32: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	204, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	205, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	206, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	207, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	31,  // 35: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	36,  // 36: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	204, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	204, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	206, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	206, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
 	46,  // 39: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	199, // 40: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	201, // 40: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	49,  // 41: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	200, // 42: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	202, // 42: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	51,  // 43: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	201, // 44: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	203, // 44: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	54,  // 45: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
 	52,  // 46: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
-	60,  // 47: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
+	62,  // 47: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	51,  // 48: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
 	52,  // 49: hedgerow.v1.StreamPart.messages:type_name -> hedgerow.v1.ByteBatch
 	51,  // 50: hedgerow.v1.StreamPart.failure:type_name -> hedgerow.v1.StreamFailure
 	31,  // 51: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	31,  // 52: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	51,  // 53: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	205, // 54: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	68,  // 55: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
-	76,  // 56: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	74,  // 57: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
-	64,  // 58: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
-	66,  // 59: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
-	71,  // 60: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
-	75,  // 61: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	196, // 62: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
-	63,  // 63: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
-	65,  // 64: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
-	70,  // 65: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
-	76,  // 66: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	205, // 67: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	205, // 68: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	205, // 69: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	205, // 70: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	205, // 71: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	205, // 72: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	205, // 73: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	205, // 74: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	205, // 75: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	205, // 76: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	205, // 77: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	205, // 78: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	97,  // 79: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	97,  // 80: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	98,  // 81: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	98,  // 82: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	205, // 83: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	205, // 84: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	204, // 85: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	98,  // 86: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	205, // 87: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	98,  // 88: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	205, // 89: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	107, // 90: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	116, // 91: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
-	117, // 92: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
+	207, // 54: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	70,  // 55: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
+	78,  // 56: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	76,  // 57: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
+	66,  // 58: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
+	68,  // 59: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
+	73,  // 60: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
+	77,  // 61: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
+	198, // 62: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	65,  // 63: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
+	67,  // 64: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
+	72,  // 65: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
+	78,  // 66: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	207, // 67: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	207, // 68: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	207, // 69: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	207, // 70: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	207, // 71: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	207, // 72: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	207, // 73: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	207, // 74: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	207, // 75: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	207, // 76: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	207, // 77: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	207, // 78: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	99,  // 79: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	99,  // 80: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	100, // 81: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	100, // 82: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	207, // 83: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	207, // 84: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	206, // 85: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	100, // 86: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	207, // 87: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	100, // 88: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	207, // 89: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	109, // 90: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	118, // 91: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
+	119, // 92: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 93: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
-	120, // 94: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	122, // 94: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 95: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	204, // 96: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	125, // 97: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	204, // 98: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	204, // 99: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	126, // 100: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	204, // 101: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	204, // 102: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	204, // 103: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	204, // 104: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	126, // 105: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	126, // 106: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	125, // 107: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	125, // 108: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	205, // 109: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	205, // 110: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	126, // 111: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	205, // 112: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	205, // 113: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	126, // 114: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	144, // 115: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	205, // 116: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	146, // 117: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	147, // 118: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	147, // 119: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	147, // 120: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	147, // 121: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	144, // 122: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	146, // 123: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	144, // 124: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	146, // 125: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
-	146, // 126: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	206, // 96: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	127, // 97: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	206, // 98: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	206, // 99: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	128, // 100: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	206, // 101: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	206, // 102: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	206, // 103: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	206, // 104: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	128, // 105: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	128, // 106: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	127, // 107: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	127, // 108: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	207, // 109: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	207, // 110: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	128, // 111: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	207, // 112: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	207, // 113: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	128, // 114: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	146, // 115: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	207, // 116: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	148, // 117: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	149, // 118: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	149, // 119: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	149, // 120: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	149, // 121: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	146, // 122: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	148, // 123: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	146, // 124: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	148, // 125: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	148, // 126: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
 	52,  // 127: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
 	52,  // 128: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
-	170, // 129: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	171, // 130: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	170, // 131: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	171, // 132: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	170, // 133: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	171, // 134: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	172, // 135: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	196, // 136: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	174, // 137: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	175, // 138: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	205, // 139: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	180, // 140: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	181, // 141: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	178, // 142: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	180, // 143: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	205, // 144: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	205, // 145: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	205, // 146: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	202, // 147: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	184, // 148: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	172, // 129: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	173, // 130: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	172, // 131: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	173, // 132: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	172, // 133: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	173, // 134: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	174, // 135: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	198, // 136: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	176, // 137: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	177, // 138: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	207, // 139: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	182, // 140: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	183, // 141: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	180, // 142: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	182, // 143: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	207, // 144: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	207, // 145: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	207, // 146: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	204, // 147: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	186, // 148: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
 	15,  // 149: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
 	1,   // 150: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	186, // 151: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	185, // 152: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	203, // 153: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	204, // 154: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	190, // 155: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	188, // 156: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	187, // 157: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	188, // 151: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	187, // 152: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	205, // 153: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	206, // 154: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	192, // 155: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	190, // 156: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	189, // 157: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
 	15,  // 158: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	197, // 159: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	188, // 160: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	199, // 159: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	190, // 160: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
 	2,   // 161: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
 	18,  // 162: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
 	21,  // 163: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
@@ -14298,133 +14500,135 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	53,  // 175: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
 	56,  // 176: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
 	58,  // 177: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	61,  // 178: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	16,  // 179: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	63,  // 180: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	65,  // 181: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	67,  // 182: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	70,  // 183: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	72,  // 184: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	77,  // 185: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	79,  // 186: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	81,  // 187: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	83,  // 188: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	85,  // 189: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	87,  // 190: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	89,  // 191: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	91,  // 192: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	93,  // 193: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	95,  // 194: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	99,  // 195: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	101, // 196: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	103, // 197: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	105, // 198: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	108, // 199: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	110, // 200: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	112, // 201: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	114, // 202: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	118, // 203: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	121, // 204: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	123, // 205: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	127, // 206: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	129, // 207: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	131, // 208: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	133, // 209: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	135, // 210: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	137, // 211: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	139, // 212: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	141, // 213: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	143, // 214: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	148, // 215: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	150, // 216: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	152, // 217: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	154, // 218: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	156, // 219: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	158, // 220: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	160, // 221: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	162, // 222: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	164, // 223: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	166, // 224: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	168, // 225: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	173, // 226: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	177, // 227: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	182, // 228: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	189, // 229: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	192, // 230: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	194, // 231: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	3,   // 232: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	20,  // 233: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	24,  // 234: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	26,  // 235: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	28,  // 236: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	30,  // 237: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	35,  // 238: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	33,  // 239: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	38,  // 240: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	40,  // 241: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	42,  // 242: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	44,  // 243: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	47,  // 244: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	50,  // 245: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	55,  // 246: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	57,  // 247: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	59,  // 248: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	62,  // 249: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	17,  // 250: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	64,  // 251: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	66,  // 252: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	69,  // 253: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	71,  // 254: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	73,  // 255: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	78,  // 256: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	80,  // 257: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	82,  // 258: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	84,  // 259: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	86,  // 260: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	88,  // 261: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	90,  // 262: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	92,  // 263: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	94,  // 264: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	96,  // 265: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	100, // 266: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	102, // 267: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	104, // 268: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	106, // 269: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	109, // 270: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	111, // 271: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	113, // 272: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	115, // 273: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	119, // 274: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	122, // 275: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	124, // 276: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	128, // 277: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	130, // 278: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	132, // 279: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	134, // 280: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	136, // 281: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	138, // 282: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	140, // 283: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	142, // 284: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	145, // 285: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	149, // 286: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	151, // 287: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	153, // 288: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	155, // 289: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	157, // 290: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	159, // 291: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	161, // 292: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	163, // 293: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	165, // 294: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	167, // 295: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	169, // 296: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	176, // 297: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	179, // 298: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	183, // 299: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	191, // 300: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	193, // 301: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	195, // 302: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	232, // [232:303] is the sub-list for method output_type
-	161, // [161:232] is the sub-list for method input_type
+	60,  // 178: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	63,  // 179: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	16,  // 180: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	65,  // 181: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	67,  // 182: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	69,  // 183: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	72,  // 184: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	74,  // 185: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	79,  // 186: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	81,  // 187: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	83,  // 188: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	85,  // 189: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	87,  // 190: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	89,  // 191: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	91,  // 192: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	93,  // 193: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	95,  // 194: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	97,  // 195: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	101, // 196: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	103, // 197: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	105, // 198: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	107, // 199: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	110, // 200: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	112, // 201: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	114, // 202: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	116, // 203: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	120, // 204: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	123, // 205: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	125, // 206: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	129, // 207: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	131, // 208: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	133, // 209: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	135, // 210: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	137, // 211: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	139, // 212: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	141, // 213: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	143, // 214: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	145, // 215: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	150, // 216: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	152, // 217: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	154, // 218: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	156, // 219: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	158, // 220: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	160, // 221: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	162, // 222: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	164, // 223: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	166, // 224: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	168, // 225: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	170, // 226: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	175, // 227: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	179, // 228: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	184, // 229: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	191, // 230: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	194, // 231: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	196, // 232: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	3,   // 233: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	20,  // 234: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	24,  // 235: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	26,  // 236: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	28,  // 237: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	30,  // 238: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	35,  // 239: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	33,  // 240: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	38,  // 241: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	40,  // 242: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	42,  // 243: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	44,  // 244: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	47,  // 245: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	50,  // 246: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	55,  // 247: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	57,  // 248: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	59,  // 249: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	61,  // 250: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	64,  // 251: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	17,  // 252: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	66,  // 253: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	68,  // 254: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	71,  // 255: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	73,  // 256: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	75,  // 257: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	80,  // 258: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	82,  // 259: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	84,  // 260: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	86,  // 261: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	88,  // 262: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	90,  // 263: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	92,  // 264: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	94,  // 265: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	96,  // 266: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	98,  // 267: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	102, // 268: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	104, // 269: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	106, // 270: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	108, // 271: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	111, // 272: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	113, // 273: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	115, // 274: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	117, // 275: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	121, // 276: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	124, // 277: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	126, // 278: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	130, // 279: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	132, // 280: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	134, // 281: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	136, // 282: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	138, // 283: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	140, // 284: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	142, // 285: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	144, // 286: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	147, // 287: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	151, // 288: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	153, // 289: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	155, // 290: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	157, // 291: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	159, // 292: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	161, // 293: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	163, // 294: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	165, // 295: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	167, // 296: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	169, // 297: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	171, // 298: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	178, // 299: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	181, // 300: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	185, // 301: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	193, // 302: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	195, // 303: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	197, // 304: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	233, // [233:305] is the sub-list for method output_type
+	161, // [161:233] is the sub-list for method input_type
 	161, // [161:161] is the sub-list for extension type_name
 	161, // [161:161] is the sub-list for extension extendee
 	0,   // [0:161] is the sub-list for field type_name
@@ -14462,9 +14666,9 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*StreamBroadcastResponse_Data)(nil),
 		(*StreamBroadcastResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[61].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[63].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[71].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[65].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[73].OneofWrappers = []any{
 		(*WatchFeedResponse_Feed)(nil),
 		(*WatchFeedResponse_Opened)(nil),
 		(*WatchFeedResponse_Log)(nil),
@@ -14472,47 +14676,47 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*WatchFeedResponse_Topic)(nil),
 		(*WatchFeedResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[74].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[76].OneofWrappers = []any{
 		(*FeedItem_Log)(nil),
 		(*FeedItem_Prefix)(nil),
 		(*FeedItem_Topic)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[77].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[83].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[87].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[79].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[85].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[89].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[93].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[142].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[91].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[95].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[125].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[137].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[144].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[145].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[158].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[169].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[146].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[147].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[173].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[174].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[177].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[175].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[176].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[184].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[185].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[188].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[181].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[186].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[187].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[190].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[194].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[196].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   202,
+			NumMessages:   204,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

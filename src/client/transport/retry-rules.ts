@@ -40,6 +40,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   spillAppend: "read",
   writeStream: "read",
   readStream: "read",
+  awaitStreams: "read",
   spillFree: "read",
   // No handler starts before the stream's next call.
   openStream: "read",

@@ -40,6 +40,7 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   openStream: "write",
   writeStream: "write",
   readStream: "write",
+  awaitStreams: "write",
   closeStream: "write",
   watchLog: "read",
   watchPrefix: "read",

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -204,6 +204,15 @@ class HedgerowService(Protocol):
         """
         Returns the next messages of a stream's other side, or its end. Waits up to 2 seconds for them. Send one call at a
         time. Safe to repeat. The errors are those of WriteStream: the failure of the stream itself is in the response.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def await_streams(self, request: AwaitStreamsRequest, ctx: RequestContext[AwaitStreamsRequest, AwaitStreamsResponse], /) -> AwaitStreamsResponse:
+        """
+        Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+        replaces the reads of many idle streams. Safe to repeat.
+
+        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -957,6 +966,17 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.read_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/AwaitStreams": Endpoint.unary(
+                    method=MethodInfo(
+                        name="AwaitStreams",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AwaitStreamsRequest,
+                        output=AwaitStreamsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.await_streams,
                 ),
                 "/hedgerow.v1.HedgerowService/CloseStream": Endpoint.unary(
                     method=MethodInfo(
@@ -2025,6 +2045,32 @@ class HedgerowServiceClient(ConnectClient):
                 service_name="hedgerow.v1.HedgerowService",
                 input=ReadStreamRequest,
                 output=ReadStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def await_streams(
+        self,
+        request: AwaitStreamsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AwaitStreamsResponse:
+        """
+        Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+        replaces the reads of many idle streams. Safe to repeat.
+
+        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AwaitStreams",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AwaitStreamsRequest,
+                output=AwaitStreamsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -3673,6 +3719,15 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def await_streams(self, request: AwaitStreamsRequest, ctx: RequestContext[AwaitStreamsRequest, AwaitStreamsResponse], /) -> AwaitStreamsResponse:
+        """
+        Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+        replaces the reads of many idle streams. Safe to repeat.
+
+        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def close_stream(self, request: CloseStreamRequest, ctx: RequestContext[CloseStreamRequest, CloseStreamResponse], /) -> CloseStreamResponse:
         """
         Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
@@ -4421,6 +4476,17 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.read_stream,
+                ),
+                "/hedgerow.v1.HedgerowService/AwaitStreams": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="AwaitStreams",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AwaitStreamsRequest,
+                        output=AwaitStreamsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.await_streams,
                 ),
                 "/hedgerow.v1.HedgerowService/CloseStream": EndpointSync.unary(
                     method=MethodInfo(
@@ -5489,6 +5555,32 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.HedgerowService",
                 input=ReadStreamRequest,
                 output=ReadStreamResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def await_streams(
+        self,
+        request: AwaitStreamsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AwaitStreamsResponse:
+        """
+        Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+        replaces the reads of many idle streams. Safe to repeat.
+
+        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AwaitStreams",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AwaitStreamsRequest,
+                output=AwaitStreamsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

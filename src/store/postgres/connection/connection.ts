@@ -62,6 +62,8 @@ export interface PostgresConnectOptions {
   readonly isPooled: boolean;
   /** Limits the time for opening the connection. */
   readonly operation: Operation;
+  /** Called when the host has accepted the login, before the first statement. */
+  readonly onLogin: () => void;
   /** Called once, when a connection that has logged in is closed. `isLost`: by the server or the network. */
   readonly onClose: (connection: Connection, isLost: boolean) => void;
 }
@@ -232,10 +234,11 @@ export class Connection {
   }
 
   /** Returns false if a pooler has dropped the mark. */
-  async #start({ address, host, onClose }: PostgresConnectOptions): Promise<boolean> {
+  async #start({ address, host, onLogin, onClose }: PostgresConnectOptions): Promise<boolean> {
     await this.#client.connect();
     if (this.#closed) await this.#client.close({ timeout: 0 }); // closed while it connected
     this.#onClose = onClose;
+    onLogin();
     const { expectsTables } = this.#reader;
     const { replica, read_only, mark, started, database, tables } = await this.#query(
       `SELECT pg_is_in_recovery()::text AS replica, current_setting('transaction_read_only') AS read_only,

@@ -115,6 +115,10 @@ export class Connector {
   async #open(host: PostgresHost, closed: AbortSignal): Promise<Connection> {
     const { createClient, address, runtime, reader } = this;
     using operation = new Operation(runtime.clock, "connect", {}, address.connectTimeoutMs, closed);
+    let hasLoggedIn = false;
+    const onLogin = (): void => {
+      hasLoggedIn = true;
+    };
     try {
       const password = await operation.race(askPassword(address));
       const ip = await operation.race(this.#resolver.resolve(host, operation.signal));
@@ -129,6 +133,7 @@ export class Connector {
         runtime,
         reader,
         operation,
+        onLogin,
         onClose,
       };
       return this.#accept(host, await this.#openDirectOrPooled(options));
@@ -136,6 +141,7 @@ export class Connector {
       this.#resolver.onFailure(host);
       if (error !== operation.ended) throw error;
       this.orphans.onAttemptLost();
+      if (hasLoggedIn) throw noStatementError(this.#nameOf(host), operation.timeoutMs);
       const problem = `${this.#nameOf(host)} cannot be reached within ${operation.timeoutMs} ms`;
       throw new HedgerowError("unavailable", `${problem}: check address, port and network`);
     }
@@ -203,6 +209,14 @@ class OtherDatabaseError extends HedgerowError {
     const problem = `${name} is another database than before, as after a restore or an upgrade`;
     super("store_failed", `${problem}: restart this node`);
   }
+}
+
+/** A pooler without a free connection accepts the login, and queues the statements. In session mode, idle nodes free none. */
+function noStatementError(name: string, timeoutMs: number): HedgerowError {
+  const problem = `${name} accepted the login, but ran no statement within ${timeoutMs} ms, like a pooler without a free connection`;
+  const fix =
+    "use the pooler's transaction mode (PgBouncer: pool_mode = transaction; Supabase: port 6543), or enlarge its pool";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }
 
 async function askPassword({ password }: PostgresAddress): Promise<string> {

@@ -55,6 +55,23 @@ describeWithPostgres("the budget of connections", () => {
     expect(await count()).toMatchObject({ server: { connections: 97, nodes: 1, isPooled: true } });
   });
 
+  test.skipIf(!hasPgBouncer)(
+    "if idle nodes fill a pooler in session mode, a starting node and doctor name transaction mode",
+    async () => {
+      await using server = await PostgresServer.start();
+      const settings = { pool_mode: "session", default_pool_size: "2" };
+      await using pooler = await PgBouncer.start(server, { settings });
+      for (let i = 0; i < 2; i++) await connectNode(pooler.url, "one");
+      const store = `${pooler.url}?connect_timeout=3`;
+      const [error, doctor] = await Promise.all([
+        startNode(store).catch((thrown: unknown) => thrown),
+        cli(["doctor", "--store", store]),
+      ]);
+      expect(String(error)).toContain("use the pooler's transaction mode");
+      expect(doctor.stdout).toContain("use the pooler's transaction mode");
+    },
+  );
+
   test("if two connections for each node are too many, the log and doctor give the fix", async () => {
     await using server = await PostgresServer.start();
     await createUser(server, "tight");

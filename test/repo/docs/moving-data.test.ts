@@ -157,7 +157,7 @@ describeWithPostgres("moving data", () => {
         ":9190": ":0",
         ":8180": ":0",
       });
-      const { url } = await serve(folder, serveLine.trim().split(" ").slice(2));
+      const { url } = await serve(folder, serveLine.replaceAll("'", "").trim().split(" ").slice(2));
       const commands = blockWith(PAGE, "keys.jsonl", {
         "http://127.0.0.1:9090": source.url,
         "http://127.0.0.1:9190": url,

@@ -21,5 +21,7 @@ export function newerStateError(
   reader: StateReader = "its owner's handler",
 ): HedgerowError {
   const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but ${reader} has version ${known}`;
-  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+  const wayBack = `the old code as version ${stored + 1} with a migrate that undoes the change`;
+  const fix = `roll out the service of version ${stored}, or to go back, ${wayBack}`;
+  return new HedgerowError("no_handler", `${problem}: ${fix}`);
 }

@@ -50,7 +50,9 @@ test("the initial state that is stored for an alarm has the version", async () =
 test("a newer state reaches no handler", async () => {
   expect(await failureOf(showsOf().send("{}", '{"__hedgerow_version":2}'))).toMatchObject({
     code: "no_handler",
-    message: expect.stringContaining("has version 2, but its owner's handler has version 1"),
+    message: expect.stringMatching(
+      /has version 2, but its owner's handler has version 1: .* the old code as version 3 with a migrate that undoes/,
+    ),
   });
 });
 

@@ -1,4 +1,4 @@
-import { HedgerowError, isError, isRejected, messageOf, rejectedError } from "../errors.ts";
+import { HedgerowError, isError, messageOf, rejectedError, rejectionIn } from "../errors.ts";
 import type { StreamOpening } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import type { Replies, ServedCall, ServedStream, PeerStreamInput } from "../rpc/port.ts";
@@ -125,7 +125,8 @@ export class HandlerRunner {
     } catch (error) {
       // Even a HedgerowError that the handler throws is the handler's failure, and must not be retried.
       if (signal.aborted && error === signal.reason) throw error;
-      if (isRejected(error) && this.options.cannotReject !== true) throw rejectedError(error);
+      const rejection = this.options.cannotReject === true ? null : rejectionIn(error);
+      if (rejection !== null) throw rejectedError(rejection);
       throw handlerFailedError(error);
     } finally {
       this.#awaited--;

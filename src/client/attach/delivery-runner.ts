@@ -6,7 +6,7 @@ import type { OwnedKey } from "../../api/owners.ts";
 import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
-import { isRejected, messageOf, type Rejected } from "../../errors.ts";
+import { messageOf, type Rejected, rejectionIn } from "../../errors.ts";
 import { type Delivery, DeliveryKind, type StepInput } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
@@ -128,7 +128,8 @@ export class DeliveryRunner {
       return replyResult(replyBytesOf(returned), maxReplyBytes);
     } catch (error) {
       const mayReject = kind !== DeliveryKind.BROADCAST && stream === undefined;
-      if (mayReject && isRejected(error)) return rejectionResult(error);
+      const rejection = mayReject ? rejectionIn(error) : null;
+      if (rejection !== null) return rejectionResult(rejection);
       this.#logFailure(open, error);
       return failureResult(error);
     } finally {

@@ -16,7 +16,7 @@ function reject(): never {
 }
 
 const HANDLERS = {
-  onSend: reject,
+  onSend: (data: Uint8Array) => (data.length === 0 ? reject() : Promise.any([Promise.try(reject)])),
   onBroadcast: reject,
   onKey: (_: Uint8Array, { key, node }: { key: string; node: ClusterMember }) =>
     key === "forwards" ? node.sendToOwner("rejects", "", CALL) : reject(),
@@ -27,6 +27,7 @@ async function expectRejections(node: ClusterMember): Promise<void> {
   const failed = { code: "handler_failed", message: "closed: come back later" };
   expect(await failureOf(node.sendToOwner("rejects", "", CALL))).toMatchObject(rejected);
   expect(await failureOf(node.send("", CALL))).toMatchObject(rejected);
+  expect(await failureOf(node.send("in an AggregateError", CALL))).toMatchObject(rejected);
   // A rejection that a handler has received is not its own.
   expect(await failureOf(node.sendToOwner("forwards", "", CALL))).toMatchObject(failed);
 }

@@ -511,7 +511,12 @@ export class Hedgerow implements api.HedgerowNode {
     declaration: api.CallableActor<State, Methods>,
     id: string,
   ): api.ActorHandle<State, Methods> {
-    return actorHandle(this, this.parts.runtime.clock, declaration, id);
+    return actorHandle(
+      this,
+      { clock: this.parts.runtime.clock, logger: this.parts.logger },
+      declaration,
+      id,
+    );
   }
 
   ownerOf(key: string): api.MemberInfo | null {

@@ -15,12 +15,12 @@ export interface SchemaIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** The type of one parameter of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
+/** The type of a parameter or the result of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
 export type ActorParameter =
   StringConstructor | NumberConstructor | BooleanConstructor | ParameterSchema;
 
-/** The type of an argument before (`input`) or after (`output`) its check. */
-type ArgumentOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema
+/** The type of an argument or result before (`input`) or after (`output`) its check. */
+export type ValueOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema
   ? NonNullable<Parameter["~standard"]["types"]>[Side]
   : Parameter extends StringConstructor
     ? string
@@ -30,7 +30,7 @@ type ArgumentOf<Parameter, Side extends "input" | "output"> = Parameter extends 
 
 /** The arguments that a method gets. */
 export type MethodArguments<Parameters extends readonly unknown[]> = {
-  -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "output">;
+  -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "output">;
 };
 
 /** The arguments that a caller gives. It may omit the last ones, if their schemas accept undefined. */
@@ -38,11 +38,11 @@ export type CallArguments<Parameters extends readonly unknown[]> = Parameters ex
   ...infer Before,
   infer Last,
 ]
-  ? undefined extends ArgumentOf<Last, "input">
+  ? undefined extends ValueOf<Last, "input">
     ? CallArguments<Before> | Inputs<Parameters>
     : Inputs<Parameters>
   : Inputs<Parameters>;
 
 type Inputs<Parameters extends readonly unknown[]> = {
-  -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "input">;
+  -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "input">;
 };

@@ -5,11 +5,17 @@ import type { KeyState, KeyStep } from "./key-states.ts";
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
  * state before it checks the calls of `method`.
  */
-export type ActorMethod<State, Parameters extends readonly ActorParameter[], Result> = {
+export type ActorMethod<
+  State,
+  Parameters extends readonly ActorParameter[],
+  Result,
+  Received = Reply<Awaited<Result>>,
+> = {
   (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
   readonly parameters: Parameters;
+  readonly result?: ActorParameter | undefined;
   /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
-  readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Reply<Awaited<Result>>>;
+  readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Received>;
 };
 
 /** JSON has no undefined, so a method that returns nothing replies with null. */
@@ -21,6 +27,7 @@ export interface ActorMethods<State> {
     // biome-ignore lint/suspicious/noExplicitAny: each method has its own parameters
     (state: State, step: KeyStep, ...args: any): unknown;
     readonly parameters: readonly ActorParameter[];
+    readonly result?: ActorParameter | undefined;
   };
 }
 

@@ -10,7 +10,10 @@ export type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<a
  * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
  */
 export interface KeyState<State extends object, Node = ClusterMember> {
-  /** The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. */
+  /**
+   * The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. All keys of a
+   * process get the same values, so make ids and times in a step.
+   */
   readonly initial: State;
   /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
   readonly onMessage: (
@@ -34,7 +37,8 @@ export interface KeyState<State extends object, Node = ClusterMember> {
   readonly version?: number | undefined;
   /**
    * Turns a stored state of the older version `from` into one of `version`, in one call. It must have no other effect, since
-   * reads and watches call it too. The result is stored with the next change. Fields that it lacks get their initial values.
+   * reads and watches call it too. The result is stored with the next change, or by the next step if a second call
+   * gives another result, as with a new id. Fields that it lacks get their initial values.
    *
    * @example
    * keyState({

@@ -1,3 +1,4 @@
+import type { Logger } from "../observe/logger.ts";
 import { outsideTraces } from "../observe/trace-context.ts";
 import type { Tracer } from "../observe/tracer.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
@@ -47,6 +48,7 @@ export interface ClientListener extends AsyncDisposable {
 export interface NodeParts {
   readonly core: Core;
   readonly runtime: Runtime;
+  readonly logger: Logger;
   /** Counts the calls that a stop waits for. */
   readonly inFlight: CallGate;
   readonly counts: NodeCounts;
@@ -240,5 +242,5 @@ async function startParts(
   }
   const { endpoint } = listener;
   const opened = opening.move();
-  return { core, runtime, inFlight, counts, tracer, endpoint, route: nodeRoute, opened };
+  return { core, runtime, logger, inFlight, counts, tracer, endpoint, route: nodeRoute, opened };
 }

@@ -1,4 +1,4 @@
-// Checks the arguments of a call against the parameters of its method.
+// Checks the arguments and the result of a call against the types that its method declares.
 import type {
   ActorParameter,
   ParameterSchema,
@@ -7,12 +7,21 @@ import type {
 } from "../api/actor-parameters.ts";
 import { Rejected, usageError } from "../errors.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
+import { type DroppedField, DroppedFieldFinder, type Validate } from "./dropped-fields.ts";
+import { type Path, quotePath } from "./faithful-json.ts";
+import type { FieldWarnings } from "./field-warnings.ts";
 
 /** The reserved codes of rejections, which a caller's handle turns into errors. */
 export const INVALID_CALL = "hedgerow.invalid_call";
 export const UNKNOWN_METHOD = "hedgerow.unknown_method";
 
-type Validate = ParameterSchema["~standard"]["validate"];
+const TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+
+/** The key of a call, and the warnings of its prefix. */
+export interface CallSite {
+  readonly key: string;
+  readonly warnings: FieldWarnings;
+}
 
 /**
  * The type of a method's parameter that is a whole number, at most 2^53 - 1 in size.
@@ -38,62 +47,131 @@ function validatorOf<Value>(expected: string, fits: (value: unknown) => boolean)
 }
 
 /** Throws `invalid_argument`. */
-export function checkParameters(what: string, given: unknown): void {
-  const fix = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
-  if (!Array.isArray(given))
-    throw usageError(`${what}: the parameters are ${kindOf(given)}: give an array of ${fix}`);
-  const index = given.findIndex(
-    (each) => !BUILT_IN.has(each) && typeof each?.["~standard"]?.validate !== "function",
-  );
-  if (index >= 0) throw usageError(`${what}: parameter ${index + 1} has no type: give ${fix}`);
+export function checkTypes(what: string, parameters: unknown, result: unknown): void {
+  if (!Array.isArray(parameters))
+    throw usageError(
+      `${what}: the parameters are ${kindOf(parameters)}: give an array of ${TYPES}`,
+    );
+  const index = parameters.findIndex((each) => !isType(each));
+  if (index >= 0) throw usageError(`${what}: parameter ${index + 1} has no type: give ${TYPES}`);
+  if (result !== undefined && !isType(result))
+    throw usageError(`${what}: the result has no type: give ${TYPES}`);
+}
+
+function isType(given: unknown): boolean {
+  const schema = given as Partial<ParameterSchema> | null | undefined;
+  return BUILT_IN.has(given) || typeof schema?.["~standard"]?.validate === "function";
+}
+
+/** The check of one parameter, or of the result. */
+interface DeclaredType {
+  readonly validate: Validate;
+  readonly dropped: DroppedFieldFinder;
+}
+
+function declaredType(type: ActorParameter): DeclaredType {
+  const validate: Validate =
+    BUILT_IN.get(type) ?? ((value) => (type as ParameterSchema)["~standard"].validate(value));
+  return { validate, dropped: new DroppedFieldFinder(validate) };
 }
 
 /** The checks of one method's arguments. */
 export class ArgumentChecker {
-  readonly #validators: readonly Validate[];
+  readonly #types: readonly DeclaredType[];
 
   constructor(
     private readonly method: string,
     parameters: readonly ActorParameter[],
   ) {
-    this.#validators = parameters.map((parameter) => {
-      const builtIn = BUILT_IN.get(parameter);
-      return builtIn ?? ((value) => (parameter as ParameterSchema)["~standard"].validate(value));
-    });
+    this.#types = parameters.map(declaredType);
   }
 
-  /** The arguments as their schemas return them; a promise only if a schema is async. Throws `Rejected`. */
-  check(args: readonly unknown[], checked: unknown[] = []): unknown[] | Promise<unknown[]> {
-    const validators = this.#validators;
-    if (args.length > validators.length) throw this.#countError(args);
-    while (checked.length < validators.length) {
-      const result = (validators[checked.length] as Validate)(args[checked.length]);
-      if ("then" in result)
-        return result.then((settled) => this.check(args, this.#add(settled, args, checked)));
-      this.#add(result, args, checked);
+  /**
+   * The arguments as their schemas return them; a promise only if a schema is async or drops a field. Throws `Rejected`.
+   */
+  check(
+    args: readonly unknown[],
+    site: CallSite,
+    checked: unknown[] = [],
+  ): unknown[] | Promise<unknown[]> {
+    if (args.length > this.#types.length) throw this.#countError(args);
+    while (checked.length < this.#types.length) {
+      const result = (this.#types[checked.length] as DeclaredType).validate(args[checked.length]);
+      const pending =
+        "then" in result
+          ? result.then((settled) => this.#add(settled, args, site, checked))
+          : this.#add(result, args, site, checked);
+      if (pending !== undefined) return pending.then(() => this.check(args, site, checked));
     }
     return checked;
   }
 
-  #add(result: SchemaResult<unknown>, args: readonly unknown[], checked: unknown[]): unknown[] {
-    if (!result.issues) {
-      checked.push(result.value);
-      return checked;
+  #add(
+    result: SchemaResult<unknown>,
+    args: readonly unknown[],
+    site: CallSite,
+    checked: unknown[],
+  ): Promise<void> | undefined {
+    const index = checked.length;
+    if (result.issues) {
+      if (index >= args.length) throw this.#countError(args);
+      throw this.#argumentError(index, describeIssue(result.issues[0]));
     }
-    if (checked.length >= args.length) throw this.#countError(args);
-    const problem = describeIssue(result.issues[0]);
-    throw new Rejected(INVALID_CALL, `${this.method}: argument ${checked.length + 1}${problem}`);
+    checked.push(result.value);
+    return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
+      const mistake = fields.map(describeMistake).find((problem) => problem !== null);
+      if (mistake !== undefined) throw this.#argumentError(index, mistake);
+      for (const { path } of fields)
+        site.warnings.warnOfDroppedField(site.key, `argument ${index + 1} of ${this.method}`, path);
+    });
+  }
+
+  #argumentError(index: number, problem: string): Rejected {
+    return new Rejected(INVALID_CALL, `${this.method}: argument ${index + 1}${problem}`);
   }
 
   #countError({ length }: readonly unknown[]): Rejected {
-    const count = this.#validators.length;
+    const count = this.#types.length;
     const expected = count === 1 ? "1 argument" : `${count} arguments`;
     return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
   }
 }
 
+/** The check of one method's result. */
+export class ResultChecker {
+  readonly #type: DeclaredType;
+
+  constructor(
+    private readonly method: string,
+    type: ActorParameter,
+  ) {
+    this.#type = declaredType(type);
+  }
+
+  /** Takes parsed JSON, and returns it as its schema does. With a `site`, it warns of the fields that the schema drops. */
+  async check(given: unknown, fail: (problem: string) => Error, site?: CallSite): Promise<unknown> {
+    const result = await this.#type.validate(given);
+    if (result.issues) throw fail(`does not fit its type${describeIssue(result.issues[0])}`);
+    for (const { path } of (site && (await this.#type.dropped.find(given, result.value))) ?? [])
+      site?.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+    return result.value;
+  }
+}
+
+/** Null for a field that a newer caller may have sent, so the call must pass. */
+function describeMistake({ path, intended }: DroppedField): string | null {
+  const name = path.at(-1);
+  if (typeof name === "number")
+    return `${fieldText(path.slice(0, -1))}: the array is too long: give at most ${name} elements`;
+  if (intended === undefined) return null;
+  return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
+}
+
 function describeIssue(issue: SchemaIssue | undefined): string {
   const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
-  const field = path.length === 0 ? "" : `, field ${JSON.stringify(path.join("."))}`;
-  return `${field}: ${issue?.message ?? "its schema refuses it"}`;
+  return `${fieldText(path)}: ${issue?.message ?? "its schema refuses it"}`;
+}
+
+function fieldText(path: Path): string {
+  return path.length === 0 ? "" : `, field ${quotePath(path)}`;
 }

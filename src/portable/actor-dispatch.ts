@@ -1,9 +1,11 @@
 // The owner's side of a call: the message `{"method":"bid","args":["ann",12]}`, and its reply in JSON.
 import type { ActorMethods } from "../api/actors.ts";
-import type { KeyState, KeyStep } from "../api/key-states.ts";
+import type { KeyStep } from "../api/key-states.ts";
 import { HedgerowError, Rejected } from "../errors.ts";
-import { ArgumentChecker, INVALID_CALL, UNKNOWN_METHOD } from "./actor-arguments.ts";
+import { ArgumentChecker, INVALID_CALL, ResultChecker, UNKNOWN_METHOD } from "./actor-arguments.ts";
+import type { MessageHandler } from "./checked-key-state.ts";
 import { checkIntegers, faithfulJson, parseJsonObject } from "./faithful-json.ts";
+import type { FieldWarnings } from "./field-warnings.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 const NO_ARGUMENTS: readonly unknown[] = [];
@@ -12,17 +14,18 @@ type MethodRunner = (
   state: object,
   step: KeyStep,
   args: readonly unknown[],
+  warnings: FieldWarnings,
 ) => string | Promise<string>;
 
-/** The `onMessage` that calls these methods. It makes no promise unless a method or a schema does. */
-export function dispatcherOf(methods: ActorMethods<object>): KeyState<object>["onMessage"] {
+/** The handler that calls these methods. It makes no promise unless a method or a schema does. */
+export function dispatcherOf(methods: ActorMethods<object>): MessageHandler {
   const byName = new Map(
     Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]),
   );
-  return (state, data, step) => {
+  return (state, data, step, warnings) => {
     const { method, args } = decodeCall(data);
     const run = byName.get(method);
-    if (run !== undefined) return run(state, step, args);
+    if (run !== undefined) return run(state, step, args, warnings);
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
@@ -32,13 +35,17 @@ function runnerOf(name: string, method: ActorMethods<object>[string]): MethodRun
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem: string) =>
     new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
-  const encode = (result: unknown) => faithfulJson(result ?? null, fail);
-  const run: MethodRunner = (state, step, args) => {
+  const resultChecker = method.result && new ResultChecker(name, method.result);
+  const encode = (result: unknown) => {
+    const json = faithfulJson(result ?? null, fail);
+    return resultChecker?.check(JSON.parse(json), fail).then(() => json) ?? json;
+  };
+  const run = (state: object, step: KeyStep, args: readonly unknown[]) => {
     const result = method(state, step, ...args);
     return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
   };
-  return (state, step, given) => {
-    const args = checker.check(given);
+  return (state, step, given, warnings) => {
+    const args = checker.check(given, { key: step.key, warnings });
     return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
   };
 }

@@ -4,29 +4,37 @@ import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
 import { HedgerowError, usageError } from "../errors.ts";
 import { checkKey } from "../limits.ts";
 import type { Cluster } from "../api/cluster.ts";
+import type { Logger } from "../observe/logger.ts";
 import type { CallOptions, Clock } from "../runtime/runtime.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
-import { INVALID_CALL, UNKNOWN_METHOD } from "./actor-arguments.ts";
+import { type CallSite, INVALID_CALL, UNKNOWN_METHOD } from "./actor-arguments.ts";
 import { watchState } from "./actor-watch.ts";
 import { type CheckedActor, checkedActor } from "./checked-actor.ts";
 import { checkIntegers, faithfulJson } from "./faithful-json.ts";
+import { FieldWarnings } from "./field-warnings.ts";
 import { textOf } from "./message-data.ts";
 
 type Send = (message: string) => Promise<Uint8Array>;
 
+/** The warnings of each cluster's calls and reads, by its logger and the prefix. They outlast a handle. */
+const callerWarnings = new WeakMap<Logger, Map<string, FieldWarnings>>();
+
 /** Implements `Cluster.actor`. The handle is a plain object, so awaiting or printing it calls nothing. */
 export function actorHandle<State extends object, Methods>(
   cluster: Pick<Cluster, "sendToOwner" | "getEntry" | "watch">,
-  clock: Clock,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   declaration: CallableActor<State, Methods>,
   id: string,
 ): ActorHandle<State, Methods> {
   const actor = checkedActor("actor", declaration);
   const key = actorKey("actor", actor, id);
+  const warnings = warningsOf(logger, actor);
   const decode = (stored: string | null) =>
-    actor.json.decode(key, stored, undefined, "this process's actor") as State;
+    actor.json.decode(key, stored, warnings, "this process's actor") as State;
   const callsWith = (options?: CallOptions) =>
-    actorCalls<Methods>(actor, key, (message) => cluster.sendToOwner(key, message, options));
+    actorCalls<Methods>(actor, { key, warnings }, (message) =>
+      cluster.sendToOwner(key, message, options),
+    );
   const own: ActorKey<State, Methods> = {
     key,
     with(options) {
@@ -45,6 +53,13 @@ export function actorHandle<State extends object, Methods>(
   return Object.assign(callsWith(), own);
 }
 
+export function warningsOf(logger: Logger, { prefix }: CheckedActor): FieldWarnings {
+  const byPrefix = callerWarnings.get(logger) ?? new Map<string, FieldWarnings>();
+  const warnings = byPrefix.get(prefix) ?? new FieldWarnings(prefix, logger);
+  callerWarnings.set(logger, byPrefix.set(prefix, warnings));
+  return warnings;
+}
+
 /** Throws `invalid_argument`, and `too_large` for a long id. */
 export function actorKey(what: string, { prefix }: CheckedActor, id: unknown): string {
   if (typeof id !== "string" || id === "")
@@ -55,28 +70,31 @@ export function actorKey(what: string, { prefix }: CheckedActor, id: unknown): s
 
 /** A function for each method, which passes its call to `send`. */
 export function actorCalls<Methods>(
-  { methodNames }: CheckedActor,
-  key: string,
+  { results }: CheckedActor,
+  site: CallSite,
   send: Send,
 ): ActorCalls<Methods> {
   const calls: Record<string, unknown> = {};
-  for (const method of methodNames)
-    calls[method] = (...args: unknown[]) => call(key, method, args, send);
+  for (const [method, checker] of results) {
+    calls[method] = async (...args: unknown[]) => {
+      const fail = (problem: string) => replyError(site.key, method, problem);
+      const result = decodeReply(await call(site.key, method, args, send), fail);
+      return checker === undefined ? result : await checker.check(result, fail, site);
+    };
+  }
   return calls as ActorCalls<Methods>;
 }
 
-async function call(key: string, method: string, args: unknown[], send: Send): Promise<unknown> {
+async function call(key: string, method: string, args: unknown[], send: Send): Promise<Uint8Array> {
   while (args.length > 0 && args.at(-1) === undefined) args.pop();
   const encoded = args.map((value, index) =>
     faithfulJson(value, (problem) => usageError(`${method}: argument ${index + 1} ${problem}`)),
   );
-  let reply: Uint8Array;
   try {
-    reply = await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
+    return await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
   } catch (error) {
     throw callerError(key, error);
   }
-  return decodeReply(key, method, textOf(reply) || "null");
 }
 
 /** Turns the reserved rejections into errors, so `rejected` always comes from the user's method. */
@@ -87,11 +105,13 @@ function callerError(key: string, error: unknown): unknown {
   return new HedgerowError(code, `the actor ${JSON.stringify(key)}: ${rejection.text}`);
 }
 
-function decodeReply(key: string, method: string, text: string): unknown {
-  const fail = (problem: string) => {
-    const step = `the step of ${JSON.stringify(key)} was stored`;
-    return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
-  };
+function replyError(key: string, method: string, problem: string): HedgerowError {
+  const step = `the step of ${JSON.stringify(key)} was stored`;
+  return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
+}
+
+function decodeReply(reply: Uint8Array, fail: (problem: string) => Error): unknown {
+  const text = textOf(reply) || "null";
   let result: unknown;
   try {
     result = JSON.parse(text);

@@ -1,11 +1,16 @@
 import type { ReservedMethodName } from "../api/actor-handles.ts";
-import type { ActorParameter, CallArguments, MethodArguments } from "../api/actor-parameters.ts";
+import type {
+  ActorParameter,
+  CallArguments,
+  MethodArguments,
+  ValueOf,
+} from "../api/actor-parameters.ts";
 import type { Actor, ActorMethod, ActorMethods } from "../api/actors.ts";
 import type { KeyStep } from "../api/key-states.ts";
 import type { PlainJson } from "../api/plain-json.ts";
 import { usageError } from "../errors.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
-import { checkParameters } from "./actor-arguments.ts";
+import { checkTypes } from "./actor-arguments.ts";
 import { checkedActor } from "./checked-actor.ts";
 
 /** Each object has the other reserved names, so only `actor` can refuse these. */
@@ -61,7 +66,8 @@ export function actor<
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
- * the last arguments if their schemas accept undefined.
+ * the last arguments if their schemas accept undefined. A field that a schema drops gets one warning, but the call is
+ * refused if it lacks a field whose name differs only by case, `_` and `-`. To find such fields, a schema may run again.
  *
  * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
  * to refuse the call.
@@ -79,6 +85,32 @@ export function method<State, const Parameters extends readonly ActorParameter[]
     NoInfer<JsonResult<Result>>,
 ): ActorMethod<State, Parameters, Result>;
 /**
+ * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
+ * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
+ * serves the actor.
+ *
+ * @example
+ * const count = method([], Integer, (guests: { names: string[] }) => guests.names.length);
+ */
+export function method<
+  State,
+  const Parameters extends readonly ActorParameter[],
+  Result extends ActorParameter,
+>(
+  parameters: Parameters & NoInfer<JsonParameters<Parameters>>,
+  result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>,
+  run: (
+    state: State,
+    step: KeyStep,
+    ...args: MethodArguments<Parameters>
+  ) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>,
+): ActorMethod<
+  State,
+  Parameters,
+  ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>,
+  ValueOf<Result, "output">
+>;
+/**
  * Declares a method without parameters.
  *
  * @example
@@ -88,9 +120,10 @@ export function method<State, Result>(
   run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>,
 ): ActorMethod<State, [], Result>;
 export function method(...given: unknown[]): unknown {
-  const [parameters, run] = given.length === 1 ? [[], given[0]] : given;
-  checkParameters("method", parameters);
+  const run = given.pop();
+  const [parameters, result] = given.length === 0 ? [[]] : given;
+  checkTypes("method", parameters, result);
   if (typeof run !== "function")
     throw usageError(`method: the last argument is ${kindOf(run)}: give a function`);
-  return Object.assign(run.bind(undefined), { parameters }); // a copy, since two methods may share a function
+  return Object.assign(run.bind(undefined), { parameters, result }); // a copy, since two methods may share a function
 }

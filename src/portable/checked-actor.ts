@@ -3,7 +3,7 @@ import type { Actor } from "../api/actors.ts";
 import { usageError } from "../errors.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
-import { checkParameters } from "./actor-arguments.ts";
+import { checkTypes, ResultChecker } from "./actor-arguments.ts";
 import { dispatcherOf } from "./actor-dispatch.ts";
 import {
   type CheckedKeyState,
@@ -28,7 +28,8 @@ const RESERVED_NAMES: readonly string[] = [
 
 export interface CheckedActor extends CheckedKeyState {
   readonly prefix: string;
-  readonly methodNames: readonly string[];
+  /** The methods by name, each with the check of its result if it declares a type. */
+  readonly results: ReadonlyMap<string, ResultChecker | undefined>;
 }
 
 /** Each copy of this module checks a declaration once. A program may load several, as with the package for tests. */
@@ -48,8 +49,15 @@ export function checkedActor(what: string, given: unknown): CheckedActor {
     throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
   checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
   checkMethods(`${what}.methods`, methods);
-  const keyState = checkedKeyState(what, { ...options, onMessage: dispatcherOf(methods) }, "all");
-  const checked = { ...keyState, prefix, methodNames: Object.keys(methods) };
+  const handleMessage = dispatcherOf(methods);
+  const keyState = checkedKeyState(what, { ...options, onMessage: handleMessage }, "all");
+  const results = new Map(
+    Object.entries(methods).map(([name, { result }]) => [
+      name,
+      result && new ResultChecker(name, result),
+    ]),
+  );
+  const checked = { ...keyState, handleMessage, prefix, results };
   checkedActors.set(given, checked);
   return checked;
 }
@@ -63,6 +71,6 @@ function checkMethods(what: string, methods: unknown): void {
       throw usageError(`${what}: the name ${name} is reserved: rename the method`);
     if (typeof method !== "function" || !("parameters" in method))
       throw usageError(`${what}.${name} declares no parameters: give ${example}`);
-    checkParameters(`${what}.${name}`, method.parameters);
+    checkTypes(`${what}.${name}`, method.parameters, Reflect.get(method, "result"));
   }
 }

@@ -1,8 +1,10 @@
 // Checks the declaration of one prefix's handlers.
-import type { KeyState } from "../api/key-states.ts";
+import type { HandlerReply } from "../api/handlers.ts";
+import type { KeyState, KeyStep } from "../api/key-states.ts";
 import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
 import { usageError } from "../errors.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
+import type { FieldWarnings } from "./field-warnings.ts";
 import { type InitialFields, StateJson } from "./state-json.ts";
 import { MAX_STATE_VERSION } from "./state-version.ts";
 
@@ -20,8 +22,17 @@ export const STATE_OPTIONS: readonly string[] = [
   "migrate",
 ];
 
+/** The program's `onMessage`, or the dispatcher of an actor's methods. */
+export type MessageHandler = (
+  state: object,
+  data: Uint8Array,
+  step: KeyStep,
+  warnings: FieldWarnings,
+) => HandlerReply | Promise<HandlerReply>;
+
 export interface CheckedKeyState {
   readonly handlers: KeyState<object>;
+  readonly handleMessage: MessageHandler;
   readonly json: StateJson;
   /** Null without `onAlarm`. */
   readonly alarmTimeoutMs: number | null;
@@ -43,8 +54,11 @@ export function checkedKeyState(
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
+  const handleMessage: MessageHandler = (state, data, step) =>
+    handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
-    if (alarmTimeoutMs === undefined) return { handlers, json, alarmTimeoutMs: null };
+    if (alarmTimeoutMs === undefined)
+      return { handlers, handleMessage, json, alarmTimeoutMs: null };
     throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
   }
   if (typeof onAlarm !== "function")
@@ -54,7 +68,7 @@ export function checkedKeyState(
     const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
-  return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+  return { handlers, handleMessage, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
 }
 
 function checkAlarmLimit(what: string, handlers: KeyState<object>): void {

@@ -10,12 +10,19 @@ const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 const PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
 
 export type JsonFields = Record<string, unknown>;
+/** The names and indexes that lead from the top of a value to one of its parts. */
+export type Path = readonly (string | number)[];
 type Fail = (problem: string) => Error;
 
-/** A value that JSON would not return as it is. `path` leads from the top to the value. */
+/** A value that JSON would not return as it is. */
 interface Misfit {
-  readonly path: readonly (string | number)[];
+  readonly path: Path;
   readonly kind: string;
+}
+
+/** Whether the value is an object or an array. */
+export function isContainer(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
 }
 
 /** The fields of a JSON object; null for any other text. */
@@ -129,10 +136,10 @@ export function describe({ path, kind }: Misfit): string {
   return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
 }
 
-export function quotePath(path: Misfit["path"]): string {
+export function quotePath(path: Path): string {
   return JSON.stringify(pathText(path));
 }
 
-export function pathText(path: Misfit["path"]): string {
+export function pathText(path: Path): string {
   return path.join(".").slice(0, MAX_PATH_CHARACTERS);
 }

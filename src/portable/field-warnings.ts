@@ -1,11 +1,19 @@
 import type { Logger } from "../observe/logger.ts";
+import { placeOf } from "./dropped-fields.ts";
+import { type Path, pathText } from "./faithful-json.ts";
 
-/** Maximum fields of one prefix that get a warning. A state may be a map with any names. */
+/** Maximum fields of one prefix that get each kind of warning. A value may be a map with any names. */
 const MAX_FIELDS = 100;
 
-/** The warnings about the fields of one prefix's states. Each field gets one. */
+type Kind = "state" | "replaced" | "call";
+
+/** The warnings about the fields of one prefix's states, arguments and results. Each field gets one. */
 export class FieldWarnings {
-  readonly #warned = new Set<string>();
+  readonly #warned: Record<Kind, Set<string>> = {
+    state: new Set(),
+    replaced: new Set(),
+    call: new Set(),
+  };
 
   constructor(
     private readonly prefix: string,
@@ -13,19 +21,41 @@ export class FieldWarnings {
   ) {}
 
   warnOfUnknownField(key: string, field: string): void {
+    if (!this.#isFirst("state", field)) return;
     const fix = "add it there, or after a rename or removal declare a version and migrate";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
   }
 
   /** For `list[name] = value`, where `name` is no index. All names of one array count as one field. */
   warnOfLostProperty(key: string, field: string): void {
+    if (!this.#isFirst("state", field)) return;
     const problem = "a step has given an array a named property, which is not stored";
     this.#warn(key, field, `${problem}: use an object for this field`);
   }
 
+  /** Counts by the field's own name, since its path may have a new key of a map each time. */
+  warnOfReplacedField(key: string, path: Path): void {
+    if (!this.#isFirst("replaced", pathText(path.slice(-1)))) return;
+    const problem = "a step has replaced an object, and lost a field that newer code may need";
+    const fix = "change the object in place, or give the field as undefined to remove it";
+    this.#warn(key, pathText(path), `${problem}: ${fix}`);
+  }
+
+  /** `whole` is such as "argument 1 of bid". */
+  warnOfDroppedField(key: string, whole: string, path: Path): void {
+    if (!this.#isFirst("call", `${whole} ${pathText([placeOf(path)])}`)) return;
+    const fix = "add the field to the schema, or correct its name";
+    this.#warn(key, pathText(path), `${whole} has a field that its schema drops: ${fix}`);
+  }
+
+  #isFirst(kind: Kind, field: string): boolean {
+    const warned = this.#warned[kind];
+    if (warned.has(field) || warned.size >= MAX_FIELDS) return false;
+    warned.add(field);
+    return true;
+  }
+
   #warn(key: string, field: string, message: string): void {
-    if (this.#warned.has(field) || this.#warned.size >= MAX_FIELDS) return;
-    this.#warned.add(field);
     this.logger.warn(message, { prefix: this.prefix, key, field });
   }
 }

@@ -1,7 +1,7 @@
 // Runs the program's handlers of states: in the library, in an attached process, and in `offlineKey`.
 import type { KeyStep } from "../api/key-states.ts";
 import type { StepOutcome, StepRequest, StepRunner } from "../api/step-runner.ts";
-import { HedgerowError, isRejected } from "../errors.ts";
+import { HedgerowError, rejectionIn } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { CheckedKeyState } from "./checked-key-state.ts";
@@ -61,28 +61,38 @@ export class KeyStateRunner implements StepRunner {
     const keyState = this.#byPrefix.get(prefix);
     if (keyState === undefined || (data === null && keyState.alarmTimeoutMs === null))
       throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
-    const { handlers, json, warnings } = keyState;
+    const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
+    const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1e3);
     const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node() as KeyStep["node"]);
     let returned: unknown;
     try {
       if (data === null) await handlers.onAlarm?.(state, step);
-      else returned = await handlers.onMessage(state, data, step);
+      else returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
-      if (data !== null || !isRejected(cause)) throw cause;
-      throw new HedgerowError("handler_failed", cause.message, { cause }); // an alarm has no sender to refuse
+      const rejection = rejectionIn(cause);
+      if (data !== null || rejection === null) throw rejection ?? cause;
+      throw new HedgerowError("handler_failed", rejection.message, { cause }); // an alarm has no sender to refuse
     } finally {
       calls.end();
     }
     const reply = replyBytesOf(returned);
     const { change } = calls;
     if (change.delete) return { reply, delete: true };
-    // The node drops an alarm without a state.
-    const needsState = stored === null && change.alarmInMs !== undefined;
-    const changed = json.encodeChanged(context.key, state, needsState ? null : before, warnings);
+    let changed = json.encodeChanged(context.key, state, before, warnings);
+    if (changed !== undefined) {
+      for (const path of objects?.lostFields() ?? [])
+        warnings.warnOfReplacedField(context.key, path);
+    } else if (
+      // The node drops an alarm without a state.
+      stored === null
+        ? change.alarmInMs !== undefined
+        : json.mayDecodeDifferently(context.key, stored, before)
+    )
+      changed = json.encodeChanged(context.key, state, null, warnings);
     return { reply, ...change, ...(changed !== undefined && { state: changed }) };
   }
 }

@@ -12,6 +12,7 @@ import {
   quotePath,
 } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
+import { ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
 import {
   newerStateError,
   type StateReader,
@@ -24,6 +25,10 @@ export const MAX_STATE_BYTES = 64 * 1024;
 
 const REPAIR_FIX = "put a valid state, or delete the key";
 const OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
+
+/** A UUID, or a time to the millisecond: each process that evaluates `initial` would have another one. */
+const GENERATED_VALUE =
+  /[\da-f]{8}(-[\da-f]{4}){3}-(?!0{12})[\da-f]{12}|\b[12]\d{9}(?!000)\d{3}\b|T(?!00:00:00)[\d:]{8}\.\d{3}/;
 
 /** The top-level fields that `initial` has: all of an actor, but only the required ones of a `keyState`. */
 export type InitialFields = "all" | "required";
@@ -40,6 +45,9 @@ export class StateJson {
 
   /** The names of the initial state's fields, including those that are undefined. */
   readonly #names: ReadonlySet<string>;
+  /** The names of the fields whose initial values look generated. */
+  readonly #generated: readonly string[];
+  readonly #shape: Shape | undefined;
   readonly #migrate: KeyState<object>["migrate"];
   readonly version: number;
 
@@ -53,6 +61,10 @@ export class StateJson {
     const fields = Object.entries(JSON.parse(this.#initial) as JsonFields);
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
     this.#names = new Set(Object.keys(initial));
+    this.#generated = fields
+      .filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value)))
+      .map(([name]) => name);
+    this.#shape = shapeOf(initial);
     this.#migrate = migrate;
     this.version = version;
   }
@@ -79,13 +91,30 @@ export class StateJson {
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(`${changed}: ${REPAIR_FIX}`);
     const isComplete = this.#missingField(state) === undefined;
-    // Beside a missing field, an unknown one is the sign of a rename.
-    if (warnings && (this.initialFields === "all" || !isComplete)) {
+    // Beside a missing field, an unknown one is the sign of a rename. A caller may declare only the fields that it reads.
+    const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
+    if (warnings && (declaresAll || !isComplete)) {
       for (const name in state) {
         if (!this.#names.has(name)) warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
+  }
+
+  /** Call it before a step gets the state that `decode` has returned. */
+  noteObjects(state: object): ReplacedObjects {
+    return new ReplacedObjects(state, this.#shape);
+  }
+
+  /** Whether another step could get something else than `decoded`, the JSON of what `decode` has returned for `stored`. */
+  mayDecodeDifferently(key: string, stored: string, decoded: string): boolean {
+    if (this.version === 1 && this.#generated.length === 0) return false;
+    const isCurrent = stored.startsWith(`{"${VERSION_FIELD}":${this.version},`);
+    if (this.version > 1 && !isCurrent && JSON.stringify(this.decode(key, stored)) !== decoded)
+      return true;
+    if (this.#generated.length === 0) return false;
+    const fields = JSON.parse(stored) as JsonFields;
+    return this.#generated.some((name) => !Object.hasOwn(fields, name));
   }
 
   #migrated(key: string, stored: JsonFields, from: number): JsonFields {

@@ -1,6 +1,7 @@
 import type { ActorCalls, CallableActor } from "../api/actor-handles.ts";
 import type { ClusterMember } from "../client/node.ts";
-import { actorCalls, actorKey } from "../portable/actor-handle.ts";
+import { stderrLogger } from "../observe/format.ts";
+import { actorCalls, actorKey, warningsOf } from "../portable/actor-handle.ts";
 import { checkedActor } from "../portable/checked-actor.ts";
 import { checkOptionNames } from "../portable/checked-key-state.ts";
 import { faithfulJson } from "../portable/faithful-json.ts";
@@ -78,7 +79,7 @@ export function offlineActor<State extends object, Methods>(
   const send = (message: string) =>
     memory.send(new TextEncoder().encode(message), "due alarm first");
   return {
-    call: actorCalls(keyState, key, send),
+    call: actorCalls(keyState, { key, warnings: warningsOf(stderrLogger, keyState) }, send),
     get state() {
       return memory.decode() as State;
     },

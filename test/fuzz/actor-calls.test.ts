@@ -1,7 +1,7 @@
 // Any program may send a message to an actor, and any program may reply to a call.
 import { expect } from "bun:test";
-import { actor, HedgerowError, Integer, method, Rejected } from "../../src/index.ts";
-import { actorCalls } from "../../src/portable/actor-handle.ts";
+import { actor, HedgerowError, Integer, method, Rejected, silentLogger } from "../../src/index.ts";
+import { actorCalls, warningsOf } from "../../src/portable/actor-handle.ts";
 import { checkedActor } from "../../src/portable/checked-actor.ts";
 import { bytes } from "../kit/rpc/nodes.ts";
 import { stepRunnerOf } from "../kit/step-runner.ts";
@@ -37,11 +37,9 @@ test("any message gives the method arguments of its types, or gets a reserved re
 test("any reply becomes a result, or outcome_unknown", async () => {
   const outcomes = await rounds(1_000, (prng) => {
     const reply = bytes(prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, CALL));
-    const calls = actorCalls<typeof Auction.methods>(
-      checkedActor("", Auction),
-      "a/7",
-      async () => reply,
-    );
+    const checked = checkedActor("", Auction);
+    const site = { key: "a/7", warnings: warningsOf(silentLogger, checked) };
+    const calls = actorCalls<typeof Auction.methods>(checked, site, async () => reply);
     return calls.bid("ann", 1).then(
       () => "ok",
       (error: unknown) => HedgerowError.from(error).code,

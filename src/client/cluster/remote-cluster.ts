@@ -139,7 +139,12 @@ export class RemoteCluster implements ConnectedClient {
     });
 
   readonly actor: Cluster["actor"] = (declaration, id) =>
-    actorHandle(this, this.parts.runtime.clock, declaration, id);
+    actorHandle(
+      this,
+      { clock: this.parts.runtime.clock, logger: this.parts.logger },
+      declaration,
+      id,
+    );
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>
     this.call(() => {

@@ -23,6 +23,7 @@ const Auction = actor({
     bid: method([String, Integer], (auction, _step, _by, amount) => { auction.open = true; return (auction.price = amount); }),
     best: method(async (auction) => auction.bids.at(0)),
     find: method([z.object({ name: z.string() }), z.string().optional()], (auction, _step, { name }, other) => (name === other ? auction.tree : null)),
+    ends: method([Integer], z.iso.datetime().transform((text) => new Date(text)), async (auction, _step, ms) => new Date(auction.price + ms).toISOString()),
     at: method([z.json(), z.iso.datetime().transform((text) => new Date(text))], (_auction, step, _json, time) => step.setAlarmAt(time)),
   },
   onAlarm(auction) { auction.phase = { kind: "new" }; },
@@ -32,6 +33,7 @@ const node = await Hedgerow.start({ actors: [Auction] });
 const auction = connect("").actor(Auction, "7");
 const prices: number[] = [await auction.bid("ann", 1), await node.actor(Auction, "7").with({}).bid("ann", 1), await offlineActor(Auction).call.bid("ann", 1)];
 const best: Bid | null = await auction.best();
+const ends: Date = await auction.ends(1);
 await Promise.all([auction.find({ name: "" }), auction.find({ name: "" }, ""), auction.at([1], "")]);
 for await (const { price } of auction.watch()) prices.push(price, (await auction.state()).price);
 
@@ -53,6 +55,7 @@ actor({ prefix, methods, initial: { board: new (class { #size = 1 })() } }); // 
 actor({ prefix, initial, methods: { read: method(async (_, step) => ({ at: step.time })) } }); // the result is not JSON
 actor({ prefix, initial, methods: { set: method([z.date()], () => {}) } }); // a parameter's input is not JSON
 actor({ prefix, initial, methods: { read: method((counter) => counter.cuont) } }); // 'cuont' does not exist
+actor({ prefix, initial, methods: { read: method([], String, (counter) => counter.count) } }); // 'number' is not assignable
 actor({ prefix, initial, methods: { watch: method(() => {}) } }); // the name watch is reserved
 actor({ prefix, initial, methods: { read() {} } }); // 'parameters' is missing
 `;

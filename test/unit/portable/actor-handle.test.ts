@@ -8,6 +8,7 @@ import {
   HedgerowError,
   type LogEntry,
   method,
+  silentLogger,
 } from "../../../src/index.ts";
 import { actorHandle } from "../../../src/portable/actor-handle.ts";
 import { webRuntime } from "../../../src/runtime/web.ts";
@@ -21,7 +22,7 @@ const Counter = actor({
 const real = webRuntime().clock;
 const clock = { ...real, schedule: (_: number, run: () => void) => real.schedule(0, run) };
 const handleOf = (cluster: Partial<Cluster>) =>
-  actorHandle(cluster as Cluster, clock, Counter, "7");
+  actorHandle(cluster as Cluster, { clock, logger: silentLogger }, Counter, "7");
 
 /** A state with this count, an absent key, or an error. */
 type Event = number | null | ErrorCode;

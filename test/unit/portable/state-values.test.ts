@@ -1,0 +1,94 @@
+// A step stores the fields that it did not change as they were stored, or there is a warning.
+import { expect, test } from "bun:test";
+import { type KeyState, Rejected } from "../../../src/index.ts";
+import { failureOf } from "../../kit/wait.ts";
+import { stepsOf } from "./actor-kit.ts";
+
+// biome-ignore lint/suspicious/noExplicitAny: the stored state has more fields than its type
+type State = Record<string, any>;
+
+const INITIAL = { address: { city: "", floor: undefined }, last: null, items: [], byId: {} };
+/** Newer code has added the fields `zip`, `note`, `tax` and `level`. */
+const STORED = JSON.stringify({
+  address: { city: "Oslo", floor: 2, zip: "0150" },
+  last: { by: "ann", note: "hi" },
+  items: [
+    { sku: "a", tax: 1 },
+    { sku: "b", tax: 2 },
+  ],
+  byId: { ann: { score: 1, level: 3 }, bob: { score: 2 } },
+});
+
+function ownerOf(onMessage: (state: State) => unknown, options: Partial<KeyState<State>> = {}) {
+  const handlers = { initial: INITIAL, onMessage: (state: State) => void onMessage(state) };
+  return stepsOf({ keyStates: { "a/": { ...handlers, ...options } } });
+}
+
+test.each<[string, (state: State) => unknown, string[]]>([
+  ["a field's object", (state) => (state.address = { city: "Rome" }), ["address.zip"]],
+  ["an object that starts as null", (state) => (state.last = { by: "bob" }), ["last.note"]],
+  ["an element", (state) => (state.items[1] = { sku: "c" }), ["items.1.tax"]],
+  [
+    "each element",
+    (state) => (state.items = state.items.map(({ sku }: State) => ({ sku }))),
+    ["items.0.tax"],
+  ],
+  ["an entry", (state) => (state.byId.ann = { score: 5 }), ["byId.ann.level"]],
+  ["a map and an entry", (state) => (state.byId = { ann: { score: 1 } }), ["byId.ann.level"]],
+])("a step that replaces %s warns once of the field that it loses", async (_, change, fields) => {
+  const { send, warnings } = ownerOf(change);
+  for (const _ of [1, 2]) await send("", STORED);
+  const message = expect.stringContaining("a step has replaced an object, and lost a field");
+  expect(warnings).toEqual(fields.map((field) => ({ message, prefix: "a/", key: "a/7", field })));
+});
+
+test.each<[string, (state: State) => unknown]>([
+  ["changes an object in place", (state) => (state.address.city = "Rome")],
+  ["copies it", (state) => (state.address = { ...state.address, city: "Rome" })],
+  ["deletes a field", (state) => delete state.address.zip],
+  ["gives a field as undefined", (state) => (state.last = { by: "bob", note: undefined })],
+  ["sets an object to null", (state) => (state.last = null)],
+  ["moves an object", (state) => Object.assign(state, { before: state.last, last: { by: "" } })],
+  ["puts an element first", (state) => state.items.unshift({ sku: "c" })],
+  ["rotates a list", (state) => (state.items = [...state.items.slice(1), { sku: "c" }])],
+  ["filters a map", (state) => (state.byId = { bob: state.byId.bob })],
+])("a step that %s gets no warning", async (_, change) => {
+  const { send, warnings } = ownerOf(change);
+  expect((await send("", STORED)).state).toBeString();
+  expect(warnings).toEqual([]);
+});
+
+test("a step that changes nothing stores a migration that would differ next time", async () => {
+  const seen: unknown[] = [];
+  const migrate = (state: State) => ({ ...state, id: crypto.randomUUID() });
+  const { send } = ownerOf(({ id }) => seen.push(id), { initial: { id: "" }, version: 2, migrate });
+  const { state } = await send("", "{}");
+  expect(await send("", state ?? "{}")).toEqual({ reply: "" });
+  expect(seen[1]).toBe(seen[0]);
+});
+
+test.each<[unknown, boolean]>([
+  ["0b9e4c1e-7d0a-4f55-8a43-5d1c2f6b7e90", true],
+  [{ since: 1_900_000_000_123 }, true],
+  ["2030-03-17T17:46:40.123Z", true],
+  ["00000000-0000-0000-0000-000000000000", false],
+  ["1970-01-01T00:00:00.000Z", false],
+  [1_000_000_000_000, false],
+  ["new", false],
+])(
+  "a step that changes nothing stores the initial value %j of a new field: %p",
+  async (added, isStored) => {
+    const { send } = ownerOf(() => {}, { initial: { count: 0, added } });
+    const whole = JSON.stringify({ count: 1, added });
+    expect((await send("", '{"count":1}')).state).toBe(isStored ? whole : undefined);
+    for (const stored of [whole, null]) expect((await send("", stored)).state).toBeUndefined();
+  },
+);
+
+test("a rejected step stores no generated value", async () => {
+  const reject = () => {
+    throw new Rejected("no");
+  };
+  const { send } = ownerOf(reject, { initial: { id: crypto.randomUUID() } });
+  expect(await failureOf(send("", "{}"))).toBeInstanceOf(Rejected);
+});

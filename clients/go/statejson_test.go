@@ -172,12 +172,11 @@ func TestFieldsAreThoseOfEncodingJSON(t *testing.T) {
 		Ignored func() `json:"-"`
 		//lint:ignore SA5008 the tag names the field "-"
 		Dash int `json:"-,"`
-		//lint:ignore SA5008 encoding/json ignores the name
+		//lint:ignore SA5008 each release of Go has its own name for this field
 		Invalid int `json:"a\\b"`
 	}
-	const stored = `{"Promoted":1,"Won":2,"named":{"N":3},"Hidden":4,"-":5,"Invalid":6,"Both":7,"Ignored":8}`
-	var want state
-	expect(t, json.Unmarshal([]byte(stored), &want), nil)
+	want := state{left: left{deep: deep{Promoted: 1}, Tagged: 2}, Named: Named{3}, Hidden: 4, Dash: 5, Invalid: 6}
+	stored := strings.TrimSuffix(string(must(json.Marshal(want))), "}") + `,"Both":7,"Ignored":8}`
 	expect(t, afterStep(state{}, stored, func(s *state) { expect(t, *s, want); s.Promoted = 9 }), strings.Replace(stored, "1", "9", 1))
 	expectStart(t, afterStep(state{}, "", func(s *state) { s.right.Both = 1 }), `not stored: has a value that JSON would drop in the field "Both"`)
 }

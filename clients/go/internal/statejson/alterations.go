@@ -1,10 +1,8 @@
 package statejson
 
 import (
-	"encoding"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -114,10 +112,18 @@ func (s suspectTypes) appendAlterations(found []Alteration, v reflect.Value, nam
 }
 
 func appendOnce(found []Alteration, names []string, warning string) []Alteration {
-	if alteration := (Alteration{strings.Join(names, "."), warning}); !slices.Contains(found, alteration) {
+	if alteration := (Alteration{pathOfNames(names), warning}); !slices.Contains(found, alteration) {
 		return append(found, alteration)
 	}
 	return found
+}
+
+// pathOfNames skips the empty name of a rest.
+func pathOfNames(names []string) (path string) {
+	for _, name := range names {
+		path = joinPath(path, name)
+	}
+	return path
 }
 
 // zeroChecker has the method by which "omitzero" decides, also for a pointer that is not nil.
@@ -175,14 +181,10 @@ func losesZone(t time.Time) bool {
 
 // hasKeysOfOneText finds keys such as one instant in UTC and in a zone without an offset.
 func hasKeysOfOneText(v reflect.Value) bool {
-	texts := map[string]bool{}
+	keys := reflect.MakeMap(reflect.MapOf(v.Type().Key(), reflect.TypeFor[bool]()))
 	for key := range v.Seq() {
-		marshaler, hasText := key.Interface().(encoding.TextMarshaler)
-		if !hasText || key.Kind() == reflect.String || key.Kind() == reflect.Pointer && key.IsNil() {
-			return false // encoding/json does not call the method
-		}
-		text, _ := marshaler.MarshalText() // Encode has succeeded
-		texts[string(text)] = true
+		keys.SetMapIndex(key, reflect.ValueOf(true))
 	}
-	return len(texts) < v.Len()
+	text, err := encode(keys.Interface())
+	return err == nil && len(parse(text).members) < v.Len()
 }

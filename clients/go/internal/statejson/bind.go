@@ -16,9 +16,10 @@ func (n *node) bind(t reflect.Type) (known string, found *misfit) {
 	switch kind := t.Kind(); {
 	case convertsItself(t):
 	case kind == reflect.Struct && n.isObject():
-		return bindMembers(n.members, fieldsOf(t).typeOf)
+		return bindMembers(n.members, fieldsOf(t).exact)
 	case kind == reflect.Map && n.isObject():
-		return bindMembers(n.members, func(string) reflect.Type { return t.Elem() })
+		entries := &field{typ: t, isRest: true}
+		return bindMembers(n.members, func(string) *field { return entries })
 	case kind == reflect.Array && len(n.elements) > t.Len():
 		return "", &misfit{what: fmt.Sprintf("more than %d elements", t.Len()), fix: "make the array longer, " + storedFix}
 	case (kind == reflect.Slice || kind == reflect.Array) && n.isList():
@@ -29,15 +30,16 @@ func (n *node) bind(t reflect.Type) (known string, found *misfit) {
 	return n.text, nil
 }
 
-// bindMembers omits the members whose type is nil.
-func bindMembers(members []*node, typeOf func(name string) reflect.Type) (string, *misfit) {
+// bindMembers omits the members that have no field.
+func bindMembers(members []*node, fieldOf func(name string) *field) (string, *misfit) {
 	var known []string
 	for _, member := range members {
-		t := typeOf(member.name)
-		if t == nil {
+		f := fieldOf(member.name)
+		if f == nil {
 			continue
 		}
-		text, found := member.bind(t)
+		member.isEntry = f.isRest
+		text, found := member.bind(f.memberType())
 		if found != nil {
 			return "", found.under(member.name)
 		}

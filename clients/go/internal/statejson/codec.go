@@ -45,7 +45,7 @@ func New[T any](initial T) (*Codec[T], error) {
 	if hasFields && len(fieldsOf(t).stored) == 0 && len(fieldsOf(t).unstored) > 0 {
 		return nil, errors.New("has only unexported fields, which JSON does not store: begin their names with a capital letter")
 	}
-	if hasFields && fieldsOf(t).typeOf(versionField) != nil {
+	if hasFields && fieldsOf(t).byName[versionField] != nil {
 		return nil, errOwnVersion
 	}
 	text, err := c.Encode(&initial)
@@ -55,7 +55,8 @@ func New[T any](initial T) (*Codec[T], error) {
 	if t.Kind() == reflect.Struct {
 		c.explicit = explicitFields(reflect.ValueOf(initial), parse(text))
 		text = c.withExplicitFields(text, reflect.ValueOf(&initial).Elem())
-		c.defaults = parse(text).members
+		isEntry := func(member *node) bool { return hasFields && fieldsOf(t).byName[member.name] == nil }
+		c.defaults = slices.DeleteFunc(parse(text).members, isEntry)
 	}
 	c.initial, c.suspects = text, suspectTypesOf(t)
 	return c, c.checkDecodes(text)
@@ -72,7 +73,7 @@ func explicitFields(initial reflect.Value, encoded *node) (explicit []field) {
 		value := f.in(initial)
 		// "omitempty" omits an empty map, but a handler needs it: it cannot write to a nil map.
 		hasDefault := encoded.member(f.name) != nil || (value.IsValid() && !value.IsZero())
-		if hasDefault && (f.isOptional || f.isBehindPointer) {
+		if hasDefault && !f.isRest && (f.isOptional || f.isBehindPointer) {
 			explicit = append(explicit, f)
 		}
 	}

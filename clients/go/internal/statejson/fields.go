@@ -1,23 +1,20 @@
 package statejson
 
 import (
-	"cmp"
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
 )
 
 // field is a field of a struct, or of a struct that it embeds.
 type field struct {
-	// The name in JSON.
+	// The name in JSON, or in Go if JSON does not store the field. Empty for the rest.
 	name string
 	// The argument of FieldByIndex.
 	index []int
 	typ   reflect.Type
-	// Whether the name comes from a tag.
-	isTagged bool
 	// The option "string".
 	isQuoted bool
 	// The option "omitempty" or "omitzero".
@@ -26,6 +23,8 @@ type field struct {
 	omitsZero bool
 	// Whether the way to the field leads through an embedded pointer.
 	isBehindPointer bool
+	// Whether this is a map or json.RawMessage with the option "embed". It has the members that no other field takes.
+	isRest bool
 }
 
 // structFields has the fields of a struct as encoding/json sees them, without those that have the tag "-".
@@ -33,6 +32,11 @@ type structFields struct {
 	stored []field
 	// The unexported fields, and those that another field of the same name hides.
 	unstored []field
+	// The element of stored that is the rest, or nil.
+	rest   *field
+	byName map[string]*field
+
+	standIn *standIn
 }
 
 var fieldsByType sync.Map
@@ -41,86 +45,75 @@ func fieldsOf(t reflect.Type) *structFields {
 	if known, ok := fieldsByType.Load(t); ok {
 		return known.(*structFields)
 	}
-	var all, fields structFields
-	all.collect(t, field{}, nil)
-	fields.unstored = all.unstored
-	for _, f := range all.stored {
-		if slices.ContainsFunc(all.stored, f.isHiddenBy) {
-			fields.unstored = append(fields.unstored, f)
-		} else {
+	model := newStandIn(t)
+	fields := &structFields{unstored: model.unexported, byName: map[string]*field{}, standIn: model}
+	names := model.names()
+	for i, f := range model.fields {
+		if name, isStored := names[i]; isStored {
+			f.name = name
 			fields.stored = append(fields.stored, f)
+		} else {
+			fields.unstored = append(fields.unstored, f)
 		}
 	}
-	fieldsByType.Store(t, &fields)
-	return &fields
+	for i, f := range fields.stored {
+		if f.isRest {
+			fields.rest = &fields.stored[i]
+		} else {
+			fields.byName[f.name] = &fields.stored[i]
+		}
+	}
+	fieldsByType.Store(t, fields)
+	return fields
 }
 
-// typeOf returns nil unless a stored field has exactly this name.
-func (s *structFields) typeOf(name string) reflect.Type {
-	for _, f := range s.stored {
-		if f.name == name {
-			return f.typ
-		}
+// exact returns the field with exactly this name, else the rest if that would get the member, else nil.
+func (s *structFields) exact(name string) *field {
+	if f := s.byName[name]; f != nil {
+		return f
+	}
+	if s.rest != nil && s.receiverOf(name) == s.rest {
+		return s.rest
 	}
 	return nil
 }
 
-// collect adds the fields of t. embedding is the field that embeds t, and outer has the structs around t.
-func (s *structFields) collect(t reflect.Type, embedding field, outer []reflect.Type) {
-	if slices.Contains(outer, t) {
-		return
+// receiverOf returns the field into which encoding/json decodes a member, or nil. It usually ignores case.
+func (s *structFields) receiverOf(name string) *field {
+	if f := s.byName[name]; f != nil {
+		return f
 	}
-	for i := range t.NumField() {
-		declared := t.Field(i)
-		tag := declared.Tag.Get("json")
-		if tag == "-" {
-			continue
+	index := s.standIn.receiverOf(name)
+	for i := range s.stored {
+		if slices.Equal(s.stored[i].index, index) {
+			return &s.stored[i]
 		}
-		name, options := parseTag(tag)
-		f := field{
-			name: cmp.Or(name, declared.Name), index: slices.Concat(embedding.index, []int{i}), typ: declared.Type,
-			isTagged: name != "", isQuoted: slices.Contains(options, "string"), isBehindPointer: embedding.isBehindPointer,
-			isOptional: slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero"),
-			omitsZero:  slices.Contains(options, "omitzero"),
-		}
-		target := f.typ
-		if target.Kind() == reflect.Pointer {
-			target = target.Elem()
-		}
-		embedsStruct := declared.Anonymous && target.Kind() == reflect.Struct
-		switch {
-		case embedsStruct && !f.isTagged:
-			f.isBehindPointer = f.isBehindPointer || target != f.typ
-			s.collect(target, f, append(slices.Clip(outer), t))
-		case embedsStruct || declared.IsExported():
-			s.stored = append(s.stored, f)
-		default:
-			s.unstored = append(s.unstored, f)
-		}
+	}
+	return s.rest
+}
+
+// newField describes a declared field. embedding is the field that embeds its struct.
+func newField(declared reflect.StructField, embedding field) field {
+	options := strings.Split(declared.Tag.Get("json"), ",")[1:]
+	return field{
+		name: declared.Name, index: slices.Concat(embedding.index, declared.Index), typ: declared.Type,
+		isQuoted: slices.Contains(options, "string"), omitsZero: slices.Contains(options, "omitzero"),
+		isOptional:      slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero"),
+		isBehindPointer: embedding.isBehindPointer,
 	}
 }
 
-// parseTag returns an empty name in place of one that encoding/json ignores.
-func parseTag(tag string) (name string, options []string) {
-	parts := strings.Split(tag, ",")
-	isInvalid := func(c rune) bool {
-		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c)
-	}
-	if strings.ContainsFunc(parts[0], isInvalid) {
-		return "", parts[1:]
-	}
-	return parts[0], parts[1:]
-}
+var rawType = reflect.TypeFor[json.RawMessage]()
 
-// isHiddenBy follows encoding/json: the shallower field wins, then the tagged one. Equal fields hide each other.
-func (f field) isHiddenBy(other field) bool {
-	if other.name != f.name || slices.Equal(other.index, f.index) {
-		return false
+// memberType returns the type that takes the value of a member.
+func (f field) memberType() reflect.Type {
+	if !f.isRest {
+		return f.typ
 	}
-	if len(other.index) != len(f.index) {
-		return len(other.index) < len(f.index)
+	if t := withoutPointers(f.typ); t.Kind() == reflect.Map {
+		return t.Elem()
 	}
-	return other.isTagged || !f.isTagged
+	return rawType
 }
 
 // in returns the field's value in a struct. It is invalid behind an embedded pointer that is nil.

@@ -46,7 +46,7 @@ func (n *node) hasMembers() bool {
 // appendUnseen appends all fields of a stored value that neither its type nor its encoding before the step has.
 func appendUnseen(paths []string, stored, before *node, path string) []string {
 	for _, member := range stored.members {
-		memberPath := stored.pathOf(member, path)
+		memberPath := pathOf(member, path)
 		if seen := before.member(member.name); seen != nil || member.typ != nil {
 			paths = appendUnseen(paths, member, seen, memberPath)
 		} else if !slices.Contains(paths, memberPath) {
@@ -70,7 +70,7 @@ func appendUndeclared(paths []string, stored *node, path string) []string {
 		return paths
 	}
 	for _, member := range stored.members {
-		if memberPath := stored.pathOf(member, path); member.typ != nil {
+		if memberPath := pathOf(member, path); member.typ != nil {
 			paths = appendUndeclared(paths, member, memberPath)
 		} else if !slices.Contains(paths, memberPath) {
 			paths = append(paths, memberPath)
@@ -83,8 +83,8 @@ func appendUndeclared(paths []string, stored *node, path string) []string {
 }
 
 // pathOf returns the path of a member, from that of its object. The keys of a map are data, and stay out of the log.
-func (n *node) pathOf(member *node, path string) string {
-	if n.isMap() {
+func pathOf(member *node, path string) string {
+	if member.isEntry {
 		return joinPath(path, "*")
 	}
 	return joinPath(path, member.name)

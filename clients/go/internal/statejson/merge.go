@@ -31,7 +31,7 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 	var members []string
 	for _, member := range after.members {
 		if old := stored.member(member.name); old != nil {
-			members = append(members, old.withText(m.merge(old, before.member(member.name), member, stored.pathOf(old, path))))
+			members = append(members, old.withText(m.merge(old, before.member(member.name), member, pathOf(old, path))))
 		} else {
 			m.noteAdded(member)
 			members = append(members, member.withText(member.text))
@@ -43,13 +43,13 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 		case after.member(old.name) != nil:
 		case seen == nil:
 			members = append(members, old.withText(old.text))
-		case !stored.isMap() && old.typ != nil && old.typ.Kind() == reflect.Struct && old.isObject():
+		case !old.isEntry && old.typ != nil && old.typ.Kind() == reflect.Struct && old.isObject():
 			// The step has zeroed a struct with "omitzero", and has not removed it.
-			if rest := m.mergeObjects(old, seen, &node{}, stored.pathOf(old, path)); rest != "{}" {
+			if rest := m.mergeObjects(old, seen, &node{}, pathOf(old, path)); rest != "{}" {
 				members = append(members, old.withText(rest))
 			}
 		default:
-			m.noteRemoved(old, seen, stored.pathOf(old, path))
+			m.noteRemoved(old, seen, pathOf(old, path))
 		}
 	}
 	return objectOf(members)

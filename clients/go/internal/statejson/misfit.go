@@ -1,7 +1,7 @@
 package statejson
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"math"
 	"reflect"
@@ -129,6 +129,29 @@ func (s search) findInStruct(v reflect.Value) *misfit {
 			return found.under(f.name)
 		}
 	}
+	return findTakenEntry(fields, v)
+}
+
+// findTakenEntry returns an entry of a struct's rest that would be decoded into one of its fields.
+func findTakenEntry(fields *structFields, parent reflect.Value) *misfit {
+	if fields.rest == nil {
+		return nil
+	}
+	var names []string
+	if rest := reflect.Indirect(fields.rest.in(parent)); rest.Kind() == reflect.Map {
+		for key := range rest.Seq() {
+			names = append(names, key.String())
+		}
+	} else if rest.IsValid() {
+		for _, member := range cmp.Or(parseValue(rest.Bytes()), &node{}).members {
+			names = append(names, member.name)
+		}
+	}
+	for _, name := range names {
+		if fields.receiverOf(name) != fields.rest {
+			return &misfit{path: name, what: "an entry of an embedded map with the name of a field,", fix: "rename one of them"}
+		}
+	}
 	return nil
 }
 
@@ -170,7 +193,7 @@ func haveSameEncoding(values ...reflect.Value) bool {
 }
 
 func losesTypeInAny(t reflect.Type) bool {
-	return (isBytes(t) || t.Kind() == reflect.Struct || convertsItself(t)) && t != reflect.TypeFor[json.RawMessage]()
+	return (isBytes(t) || t.Kind() == reflect.Struct || convertsItself(t)) && t != rawType
 }
 
 func isBytes(t reflect.Type) bool {

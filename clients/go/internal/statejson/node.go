@@ -24,6 +24,8 @@ type node struct {
 	// After bind: the Go type that takes the value. nil if the type lacks the field, and inside a value that has no
 	// declared fields.
 	typ reflect.Type
+	// After bind: whether the value is an entry of a map, so its name is data.
+	isEntry bool
 }
 
 // parseObject returns nil unless the text is a JSON object.
@@ -128,11 +130,6 @@ func (n *node) member(name string) *node {
 func (n *node) isObject() bool { return n != nil && n.text[0] == '{' }
 
 func (n *node) isList() bool { return n != nil && n.text[0] == '[' }
-
-// isMap reports whether bind has found a Go map for the value.
-func (n *node) isMap() bool {
-	return n.typ != nil && withoutPointers(n.typ).Kind() == reflect.Map
-}
 
 func withoutPointers(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer {

@@ -1,41 +1,9 @@
 package statejson
 
 import (
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"reflect"
-	"slices"
 )
-
-var (
-	encoders    = []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()}
-	decoders    = []reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
-	conversions = slices.Concat(encoders, decoders)
-)
-
-// convertsItself reports whether a type has methods that encoding/json calls, so its fields say nothing about its JSON.
-func convertsItself(t reflect.Type) bool {
-	pointer := reflect.PointerTo(t)
-	return pointer.NumMethod() > 0 && slices.ContainsFunc(conversions, pointer.Implements)
-}
-
-// hasEncoder reports whether a type has a method that encodes it. The methods of its pointer do not count.
-func hasEncoder(t reflect.Type) bool {
-	return t.NumMethod() > 0 && slices.ContainsFunc(encoders, t.Implements)
-}
-
-// embeddedEncoder returns the embedded field from which a struct may have got its encoder, such as a time.Time.
-func embeddedEncoder(t reflect.Type) (_ reflect.StructField, found bool) {
-	if t.Kind() == reflect.Struct {
-		for i := range t.NumField() {
-			if f := t.Field(i); f.Anonymous && (hasEncoder(f.Type) || hasEncoder(reflect.PointerTo(f.Type))) {
-				return f, true
-			}
-		}
-	}
-	return reflect.StructField{}, false
-}
 
 // traits says which checks the values of a state's type need. Most types need none.
 type traits struct {
@@ -78,7 +46,7 @@ func (r *traits) inspect(t reflect.Type, seen map[reflect.Type]bool) *misfit {
 		return r.inspect(t.Elem(), seen)
 	case reflect.Struct:
 		fields := fieldsOf(t)
-		r.hasUnstored = r.hasUnstored || len(fields.unstored) > 0
+		r.hasUnstored = r.hasUnstored || len(fields.unstored) > 0 || fields.rest != nil
 		for _, f := range fields.stored {
 			r.mayNotDecode = r.mayNotDecode || f.isBehindPointer // encoding/json cannot set an unexported pointer
 			if found := r.inspect(f.typ, seen); found != nil {

@@ -1,0 +1,68 @@
+package statejson
+
+import (
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"sync"
+)
+
+// conversions says which of a type's own methods encoding/json calls.
+type conversions struct{ encodes, decodes bool }
+
+var conversionsByType sync.Map
+
+// conversionsOf takes the methods of t, without those of its pointer.
+func conversionsOf(t reflect.Type) conversions {
+	// A json.Number has methods from Go 1.27 on, which change nothing.
+	if t.NumMethod() == 0 || withoutPointers(t) == reflect.TypeFor[json.Number]() {
+		return conversions{}
+	}
+	if known, ok := conversionsByType.Load(t); ok {
+		return known.(conversions)
+	}
+	found := conversions{
+		encodes: implements[json.Marshaler](t) || implements[encoding.TextMarshaler](t) ||
+			callsAppendText && implements[encoding.TextAppender](t) || takesJSONText(t.MethodByName("MarshalJSONTo")),
+		decodes: implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t) ||
+			takesJSONText(t.MethodByName("UnmarshalJSONFrom")),
+	}
+	conversionsByType.Store(t, found)
+	return found
+}
+
+func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
+
+// takesJSONText recognizes a method of encoding/json/v2, which older releases of Go cannot import. A program has the
+// package of its parameter only if encoding/json calls such methods.
+func takesJSONText(method reflect.Method, exists bool) bool {
+	return exists && method.Type.NumIn() > 0 && withoutPointers(method.Type.In(method.Type.NumIn()-1)).PkgPath() == "encoding/json/jsontext"
+}
+
+type onlyAppends struct{}
+
+func (onlyAppends) AppendText(to []byte) ([]byte, error) { return to, nil }
+
+// callsAppendText is true from Go 1.27 on.
+var callsAppendText = func() bool {
+	text, _ := encode(onlyAppends{})
+	return text == `""`
+}()
+
+// convertsItself reports whether a type has methods that encoding/json calls, so its fields say nothing about its JSON.
+func convertsItself(t reflect.Type) bool { return conversionsOf(reflect.PointerTo(t)) != conversions{} }
+
+// hasEncoder reports whether a type has a method that encodes it. The methods of its pointer do not count.
+func hasEncoder(t reflect.Type) bool { return conversionsOf(t).encodes }
+
+// embeddedEncoder returns the embedded field from which a struct may have got its encoder, such as a time.Time.
+func embeddedEncoder(t reflect.Type) (_ reflect.StructField, found bool) {
+	if t.Kind() == reflect.Struct {
+		for i := range t.NumField() {
+			if f := t.Field(i); f.Anonymous && (hasEncoder(f.Type) || hasEncoder(reflect.PointerTo(f.Type))) {
+				return f, true
+			}
+		}
+	}
+	return reflect.StructField{}, false
+}

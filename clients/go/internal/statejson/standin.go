@@ -1,0 +1,138 @@
+package statejson
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// standIn asks encoding/json how it treats the fields of a struct, since those rules change with Go's releases. It is a
+// struct with the same names, tags and embeddings, whose fields are markers:
+//
+//	struct{ Funds Funds `json:",embed"`; Note string }  has the stand-in  {"balance":"0","Note":"1"}
+type standIn struct {
+	// Each marker has its position in fields.
+	value reflect.Value
+	// The exported fields under their names in Go, also those that others hide.
+	fields []field
+	// The argument of FieldByIndex for the marker of each field.
+	markers    [][]int
+	unexported []field
+}
+
+// marker is the value of a field in a stand-in. Its text is no zero value, and the option "string" does not change it.
+type marker struct{ text string }
+
+func (m marker) MarshalText() ([]byte, error) { return []byte(m.text), nil }
+
+func (m *marker) UnmarshalText(text []byte) error {
+	m.text = string(text)
+	return nil
+}
+
+// restName is the name of the only member in the stand-in of a rest. No tag has a comma in its name.
+const restName = ",rest"
+
+func newStandIn(t reflect.Type) *standIn {
+	s := &standIn{}
+	s.value = s.replace(t, field{}, nil, nil)
+	return s
+}
+
+// replace returns the stand-in of t, which will be at position. embedding is the field that embeds t, and outer has the
+// structs around t.
+func (s *standIn) replace(t reflect.Type, embedding field, position []int, outer []reflect.Type) reflect.Value {
+	var declarations []reflect.StructField
+	var values []reflect.Value
+	for i := range t.NumField() {
+		declared := t.Field(i)
+		f, target, at := newField(declared, embedding), withoutPointers(declared.Type), slices.Concat(position, []int{len(values)})
+		value := reflect.ValueOf(marker{strconv.Itoa(len(s.fields))})
+		switch isStruct := target.Kind() == reflect.Struct; {
+		case declared.Tag.Get("json") == "-":
+			continue
+		case !declared.IsExported() && !(declared.Anonymous && isStruct):
+			s.unexported = append(s.unexported, f)
+			continue
+		case isStruct && isEmbedded(declared, struct{ Inner marker }{marker{"0"}}):
+			if target == t || slices.Contains(outer, target) {
+				continue
+			}
+			f.isBehindPointer = f.isBehindPointer || target != f.typ
+			value = s.replace(target, f, at, append(slices.Clip(outer), t))
+		default:
+			if f.isRest = mayBeRest(target) && isEmbedded(declared, map[string]marker{"Inner": {"0"}}); f.isRest {
+				value = reflect.ValueOf(map[string]marker{restName: value.Interface().(marker)})
+			} else {
+				declared = asPlainField(declared)
+			}
+			s.fields, s.markers = append(s.fields, f), append(s.markers, at)
+		}
+		// The tag keeps the stand-ins of two structs apart, since encoding/json visits each embedded type once.
+		declared.Tag += reflect.StructTag(fmt.Sprintf(` of:"%p"`, t))
+		declarations, values = append(declarations, declared), append(values, value)
+	}
+	return structOf(declarations, values)
+}
+
+// asPlainField removes what would make encoding/json embed a marker.
+func asPlainField(declared reflect.StructField) reflect.StructField {
+	tag := strings.ReplaceAll(declared.Tag.Get("json"), ",embed", ",plain")
+	declared.Tag, declared.Anonymous = reflect.StructTag("json:"+strconv.Quote(tag)), false
+	return declared
+}
+
+func mayBeRest(t reflect.Type) bool {
+	return t == rawType || t.Kind() == reflect.Map && t.Key().Kind() == reflect.String && !convertsItself(t.Key())
+}
+
+// isEmbedded reports whether the members of a field's value become members of the object around it.
+func isEmbedded(declared reflect.StructField, withInner any) bool {
+	text, _ := encode(structOf([]reflect.StructField{declared}, []reflect.Value{reflect.ValueOf(withInner)}).Interface())
+	return text == `{"Inner":"0"}`
+}
+
+// structOf returns a struct with these values, under the names and tags of the declarations.
+func structOf(declarations []reflect.StructField, values []reflect.Value) reflect.Value {
+	fields := make([]reflect.StructField, len(values))
+	for i, declared := range declarations {
+		fields[i] = reflect.StructField{Name: declared.Name, Tag: declared.Tag, Anonymous: declared.Anonymous, Type: values[i].Type()}
+		if !declared.IsExported() { // an embedded struct, whose name in Go has no effect
+			fields[i].Name = "Unexported_" + declared.Name
+		}
+	}
+	result := reflect.New(reflect.StructOf(fields)).Elem()
+	for i, value := range values {
+		result.Field(i).Set(value)
+	}
+	return result
+}
+
+// names returns the name in JSON of each field that encoding/json stores, by its position in fields.
+func (s *standIn) names() map[int]string {
+	names := map[int]string{}
+	text, err := encode(s.value.Interface())
+	if err != nil {
+		return names // encoding/json refuses a tag, and so each value of the struct itself
+	}
+	for _, member := range parse(text).members {
+		position, _ := strconv.Atoi(unquote(member.text))
+		names[position] = strings.TrimPrefix(member.name, restName)
+	}
+	return names
+}
+
+// receiverOf returns the index of the field into which encoding/json decodes a member, or nil.
+func (s *standIn) receiverOf(name string) []int {
+	decoded := reflect.New(s.value.Type())
+	_ = json.Unmarshal([]byte("{"+quote(name)+`:"0"}`), decoded.Interface()) // a refused member has no receiver
+	for i, at := range s.markers {
+		if !decoded.Elem().FieldByIndex(at).IsZero() {
+			return s.fields[i].index
+		}
+	}
+	return nil
+}

@@ -47,6 +47,8 @@ type endpoint struct {
 	feeds *addressFeeds
 	// The attachment of this process to the node, or nil.
 	attachment atomic.Pointer[pb.AttachResponse]
+	// Whether the last response came over HTTP/1.1.
+	speaksHTTP1 atomic.Bool
 }
 
 // newTransport speaks HTTP/1.1 with http addresses, which every proxy understands. No call queues behind another.
@@ -140,6 +142,9 @@ func (e *endpoint) Do(request *http.Request) (*http.Response, error) {
 	if err := bufferBody(request); err != nil {
 		return nil, e.connectionError(err)
 	}
+	if !e.speaksHTTP1.Load() {
+		preventResend(request)
+	}
 	send := e.transport.RoundTrip
 	if isWatch(request) {
 		send = e.openWatch
@@ -148,6 +153,7 @@ func (e *endpoint) Do(request *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, e.connectionError(err)
 	}
+	e.speaksHTTP1.Store(response.ProtoMajor == 1)
 	if response.StatusCode == http.StatusOK && strings.HasSuffix(response.Header.Get("Content-Type"), "proto") {
 		return response, nil
 	}
@@ -157,6 +163,15 @@ func (e *endpoint) Do(request *http.Request) (*http.Response, error) {
 		return nil, refusal
 	}
 	return nil, e.statusError(response, body)
+}
+
+// preventResend keeps net/http from sending a request again after HTTP/2's REFUSED_STREAM. HAProxy also sends that code if a
+// node dies during the call.
+func preventResend(request *http.Request) {
+	request.GetBody = nil
+	if request.Body == http.NoBody && request.URL.Scheme == "https" {
+		request.Body = io.NopCloser(http.NoBody)
+	}
 }
 
 // bufferBody lets net/http send a small request in one write. It sends the headers ahead of a body of Connect's own type,

@@ -19,15 +19,26 @@ var proxyStatuses = map[int]struct {
 	413: {ErrTooLarge, "raise the proxy's limit for request bodies"},
 	429: {ErrOverloaded, "raise the proxy's rate limit, or try again later"},
 	502: {ErrOutcomeUnknown, "check that the nodes behind the proxy are running"},
-	503: {ErrUnavailable, "check that the nodes behind the proxy are running"},
+	503: {ErrOutcomeUnknown, "check that the nodes behind the proxy are running"},
 	504: {ErrOutcomeUnknown, "raise the proxy's timeout, and check that the nodes behind the proxy are running"},
 }
 
-// Reasons in Envoy's 503. A node may have received the request if only the first pattern matches.
-var (
-	maybeSent = regexp.MustCompile(`disconnect/reset before headers`)
-	notSent   = regexp.MustCompile(`connection (failure|timeout)|overflow|refused`)
+// neverForwarded matches the pages of a 503 which prove that no node got the request. Platforms also send that status if a
+// node dies during a call, and so does Envoy with other reasons. After its own retries Envoy names only the last reason.
+var neverForwarded = regexp.MustCompile(
+	`headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow|(local|remote) refused)` + // Envoy
+		`|^no healthy upstream` + // Envoy
+		`|No server is available to handle this request` + // HAProxy
+		`|503 Service Temporarily Unavailable</h1></center>\s*<hr><center>nginx` + // nginx
+		`|^the node is starting`, // a node of 0.1.0
 )
+
+func wasNeverForwarded(header http.Header, body []byte) bool {
+	if len(body) == 0 {
+		return header.Get("Server") == "Caddy" // it has no pages
+	}
+	return neverForwarded.Match(body)
+}
 
 // statusError is the error of a response that no node has sent.
 func (e *endpoint) statusError(response *http.Response, body []byte) *Error {
@@ -36,8 +47,8 @@ func (e *endpoint) statusError(response *http.Response, body []byte) *Error {
 	if !isKnown {
 		meaning.code, meaning.fix = ErrOutcomeUnknown, addressFix
 	}
-	if status == http.StatusServiceUnavailable && maybeSent.Match(body) && !notSent.Match(body) {
-		meaning.code = ErrOutcomeUnknown
+	if status == http.StatusServiceUnavailable && wasNeverForwarded(response.Header, body) {
+		meaning.code = ErrUnavailable
 	}
 	failure := newError(meaning.code, nil, "HTTP status %d from %s, not from a node: %s", status, e.url, meaning.fix)
 	failure.proxyStatus = status

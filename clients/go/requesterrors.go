@@ -84,10 +84,18 @@ func (e *endpoint) connectionError(err error) *Error {
 		return newError(ErrUnavailable, err, "%s does not speak TLS: use http, or start the node with --client-tls-cert", e.url)
 	case errors.Is(err, errNoConnection):
 		return newError(ErrUnavailable, err, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
+	case hasCrossedGoAway(err):
+		return newError(ErrUnavailable, nil, "%s has refused the request, as a stopping node does: try again", e.url)
 	case isCutResponse(err):
 		return newError(ErrOutcomeUnknown, nil, "the connection to %s broke during a response: check that the node runs", e.url)
 	}
 	return newError(ErrOutcomeUnknown, nil, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
+}
+
+// hasCrossedGoAway reports whether a server of HTTP/2 has promised that it did not process the request. net/http tells that
+// only by its text.
+func hasCrossedGoAway(err error) bool {
+	return strings.Contains(err.Error(), "Server's graceful shutdown GOAWAY")
 }
 
 // isCutResponse reports whether a stream broke between or within its messages. Connect tells that only by its text.

@@ -44,7 +44,8 @@ const FOREIGN_CODES: Readonly<Record<Code, ErrorCode>> = {
   [Code.OutOfRange]: "invalid_argument",
   [Code.Unimplemented]: "not_supported",
   [Code.Internal]: "internal",
-  [Code.Unavailable]: "unavailable",
+  // Gateways also send this code if a node dies during a call.
+  [Code.Unavailable]: "outcome_unknown",
   [Code.DataLoss]: "internal",
   [Code.Unauthenticated]: "unauthenticated",
 };

@@ -10,13 +10,21 @@ const MEANINGS: Readonly<Record<number, readonly [ErrorCode, fix: string]>> = {
   413: ["too_large", "raise its limit for request bodies, as client_max_body_size of nginx"],
   429: ["overloaded", "raise its rate limit, or try again later"],
   502: ["outcome_unknown", "check that the nodes behind it run"],
-  503: ["unavailable", "check that the nodes behind it run"],
+  503: ["outcome_unknown", "check that the nodes behind it run"],
   504: ["outcome_unknown", "raise its time-out, and check that the nodes behind it run"],
 };
 
-/** With this reason of Envoy's 503, a node may have got the request. Other reasons occur before that. */
-const MAYBE_SENT = /disconnect\/reset before headers/;
-const NOT_SENT = /connection (failure|timeout)|overflow|refused/;
+/**
+ * The pages of a 503 which prove that no node got the request. Platforms also send that status if a node dies during a
+ * call, and so does Envoy with other reasons. After its own retries Envoy names only the last reason.
+ */
+const NEVER_FORWARDED: readonly RegExp[] = [
+  /headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow|(local|remote) refused)/, // Envoy
+  /^no healthy upstream/, // Envoy
+  /No server is available to handle this request/, // HAProxy
+  /503 Service Temporarily Unavailable<\/h1><\/center>\s*<hr><center>nginx/, // nginx
+  /^the node is starting/, // a node of 0.1.0
+];
 
 /** Retry delay of a failure that is not retried. Longer than any call waits. */
 export const NEVER_MS = 2 ** 32 - 1;
@@ -38,15 +46,15 @@ export function proxyError(
   const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";
   const where = url === null ? server : `${server} at ${shownUrl(url)}`;
   const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
-  if (status === 503 && mayHaveArrived(body))
-    return new HedgerowError("outcome_unknown", message, { cause });
+  const isNotDone = status === 503 && wasNeverForwarded(headers, body);
   const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
-  return new HedgerowError(code, message, { retryDelayMs, cause });
+  return new HedgerowError(isNotDone ? "unavailable" : code, message, { retryDelayMs, cause });
 }
 
-function mayHaveArrived(body: Uint8Array): boolean {
+function wasNeverForwarded(headers: Headers, body: Uint8Array): boolean {
+  if (body.length === 0) return headers.get("server") === "Caddy"; // it has no pages
   const text = new TextDecoder().decode(body.subarray(0, 1_000));
-  return MAYBE_SENT.test(text) && !NOT_SENT.test(text);
+  return NEVER_FORWARDED.some((page) => page.test(text));
 }
 
 /** A rate limit without an end time is not retried. */

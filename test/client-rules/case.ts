@@ -1,5 +1,6 @@
 // The form of a case. README.md explains the steps with an example.
 import type { ErrorCode, LostRecords, Rejection } from "../../src/errors.ts";
+import type { ProxyPage } from "../kit/proxy-pages.ts";
 import type { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { TransferCall } from "./transfer-call.ts";
 
@@ -133,7 +134,7 @@ export type Response =
   | { readonly results: readonly BatchResult[]; readonly next?: Ending }
   /** A stream's error without Hedgerow's detail, by its code in Connect. */
   | { readonly gatewayError: string }
-  | { readonly proxyStatus: number; readonly page?: string; readonly retryAfter?: string };
+  | ({ readonly proxyStatus: number; readonly retryAfter?: string } & Partial<ProxyPage>);
 
 interface Fenced {
   readonly fence?: { readonly name: string; readonly token: string };

@@ -64,9 +64,10 @@ export async function encodeResponse(
   if (response === "connection refused") return { next: "refuse" };
   if (response === "connection breaks") return { next: "break" };
   if ("proxyStatus" in response) {
-    const { proxyStatus, page = "<html>a proxy's page</html>", retryAfter } = response;
+    const { proxyStatus, page = "<html>a proxy's page</html>", retryAfter, server } = response;
     const { headers, ...part } = partOf(proxyStatus, "text/html", [Buffer.from(page)]);
-    return { ...part, headers: { ...headers, ...(retryAfter && { "retry-after": retryAfter }) } };
+    const more = { ...(retryAfter && { "retry-after": retryAfter }), ...(server && { server }) };
+    return { ...part, headers: { ...headers, ...more } };
   }
   if ("gatewayError" in response)
     return partOf(200, STREAM_TYPE, [endOfStream({ error: { code: response.gatewayError } })]);

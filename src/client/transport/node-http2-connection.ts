@@ -109,9 +109,12 @@ export class NodeHttp2Connection {
     });
   }
 
-  /** Whether the server has promised that it did not process a failed stream (RFC 9113, section 8.7). */
-  hasRefused({ id = 0, rstCode }: ClientHttp2Stream): boolean {
-    return rstCode === constants.NGHTTP2_REFUSED_STREAM || id > this.#lastStreamId;
+  /**
+   * Whether a GOAWAY has promised that the server did not process a failed stream (RFC 9113, section 8.7). REFUSED_STREAM
+   * proves nothing: HAProxy sends it if a node dies during the call.
+   */
+  hasRefused({ id = 0 }: ClientHttp2Stream): boolean {
+    return id > this.#lastStreamId;
   }
 
   /** Records that a byte has arrived. */

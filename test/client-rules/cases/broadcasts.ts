@@ -1,5 +1,6 @@
 // "What is repeated" of src/client/DESIGN.md, for the one call whose response is a stream.
 import type { Case, Step, Success } from "../case.ts";
+import { NO_NODE_BEHIND_PROXY } from "./responses.ts";
 
 const REPLY: Success = { message: { node: "m1", data: btoa("hi") } };
 const BROADCAST = { call: "broadcast" } as const;
@@ -7,7 +8,6 @@ const REQUEST = { request: "Broadcast" } as const;
 const STREAM = { call: "broadcastStream" } as const;
 const FIRST_REPLY: Step = { ...REQUEST, as: "call", respond: { ...REPLY, next: "nothing" } };
 const TIMES_OUT: Step = { fails: "timeout", afterMs: { min: 10_000, max: 10_250 } };
-const RESET = "upstream connect error or disconnect/reset before headers. reset reason: reset";
 
 export const BROADCASTS: readonly Case[] = [
   {
@@ -16,7 +16,7 @@ export const BROADCASTS: readonly Case[] = [
       BROADCAST,
       { ...REQUEST, respond: "connection refused" },
       { ...REQUEST, respond: { error: "overloaded" } },
-      { ...REQUEST, respond: { proxyStatus: 503 } },
+      { ...REQUEST, respond: NO_NODE_BEHIND_PROXY },
       { ...REQUEST, respond: REPLY },
       { returns: 1 },
     ],
@@ -24,7 +24,12 @@ export const BROADCASTS: readonly Case[] = [
   {
     name: "after an unknown outcome, a broadcast is not repeated",
     steps: (
-      ["connection breaks", { proxyStatus: 502 }, { proxyStatus: 503, page: RESET }] as const
+      [
+        "connection breaks",
+        { proxyStatus: 502 },
+        { proxyStatus: 503 },
+        { gatewayError: "unavailable" },
+      ] as const
     ).map((respond) => [
       BROADCAST,
       { ...REQUEST, respond },

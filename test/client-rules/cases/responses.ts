@@ -1,5 +1,6 @@
 // Responses and kinds of calls that the cases of several topics use.
 import type { ErrorCode } from "../../../src/errors.ts";
+import { NEVER_FORWARDED } from "../../kit/proxy-pages.ts";
 import type { Call, Method, NodeError, Pattern, Range, Response, Success } from "../case.ts";
 
 /** The log's time in each response, unless a case gives another. */
@@ -33,6 +34,12 @@ export const NOTHING_DONE = [
   "unavailable",
   "overloaded",
 ] as const satisfies ErrorCode[];
+
+/** A proxy's response after which nothing was done. */
+export const NO_NODE_BEHIND_PROXY: Response = {
+  proxyStatus: 503,
+  ...NEVER_FORWARDED["HAProxy without a node"],
+};
 
 /** The errors after which the attempt may have taken effect. */
 export const MAYBE_DONE = ["timeout", "outcome_unknown", "stopped"] as const satisfies ErrorCode[];

@@ -2,11 +2,13 @@
 import { ERROR_CODES, type ErrorCode } from "../../../src/errors.ts";
 import type { Case, Step } from "../case.ts";
 import { ONE_ADDRESS } from "./one-address.ts";
+import { PROXIES } from "./proxies.ts";
 import {
   AT_MOST_ONCE,
   found,
   GET,
   MAYBE_DONE,
+  NO_NODE_BEHIND_PROXY,
   NOTHING_DONE,
   REPEATABLE,
   SEND,
@@ -19,21 +21,6 @@ const DECISIONS = (Object.keys(ERROR_CODES) as ErrorCode[]).filter(
   (code) => ![...NOTHING_DONE, ...MAYBE_DONE, "expired", "rejected"].includes(code),
 );
 
-const PROXY_ERRORS: readonly (readonly [number, ErrorCode])[] = [
-  [200, "outcome_unknown"],
-  [400, "invalid_argument"],
-  [401, "unauthenticated"],
-  [403, "forbidden"],
-  [404, "not_found"],
-  [413, "too_large"],
-  [429, "overloaded"],
-  [500, "outcome_unknown"],
-  [502, "outcome_unknown"],
-  [504, "outcome_unknown"],
-];
-
-const ENVOY = "upstream connect error or disconnect/reset before headers. reset reason:";
-
 const BY_CODE: readonly Case[] = [
   ...[...REPEATABLE, ...AT_MOST_ONCE].flatMap(
     ({ what, call, request, success, returns }): Case[] => [
@@ -43,7 +30,7 @@ const BY_CODE: readonly Case[] = [
           call,
           NOTHING_DONE.map((error): Step => ({ request, respond: { error } })),
           { request, respond: "connection refused" },
-          { request, respond: { proxyStatus: 503 } },
+          { request, respond: NO_NODE_BEHIND_PROXY },
           { request, respond: success },
           { returns },
         ],
@@ -94,31 +81,6 @@ const BY_CODE: readonly Case[] = [
       { passMs: 60_000 },
     ],
   })),
-];
-
-const PROXIES: readonly Case[] = [
-  ...PROXY_ERRORS.map(([proxyStatus, code]): Case => ({
-    name: `a proxy's status ${proxyStatus} is ${code}, and a message is not repeated`,
-    steps: [{ call: "send" }, { request: "Send", respond: { proxyStatus } }, { fails: code }],
-  })),
-  {
-    name: "after Envoy's 503 a message is repeated only if it never left",
-    steps: [
-      { call: "send" },
-      { request: "Send", respond: { proxyStatus: 503, page: `${ENVOY} connection failure` } },
-      { request: "Send", respond: { proxyStatus: 503, page: `${ENVOY} connection termination` } },
-      { fails: "outcome_unknown" },
-    ],
-  },
-  {
-    name: "after a proxy's rate limit, the next attempt waits for Retry-After",
-    steps: [
-      { call: "send" },
-      { request: "Send", respond: { proxyStatus: 429, retryAfter: "3" } },
-      { request: "Send", afterMs: 3_000, respond: SEND.success },
-      { returns: "hi" },
-    ],
-  },
 ];
 
 const PAUSES: readonly Case[] = [

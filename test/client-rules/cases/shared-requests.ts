@@ -2,7 +2,7 @@
 // after a step that waits.
 import type { Call, Case, Method, Response, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";
-import { DONE, found, REFUSALS, WRITTEN } from "./responses.ts";
+import { DONE, found, NO_NODE_BEHIND_PROXY, REFUSALS, WRITTEN } from "./responses.ts";
 
 const get = (key: string): Call => ({ call: "get", key });
 const put = (key: string): Call => ({ call: "put", key });
@@ -252,6 +252,8 @@ const BREAKS: Readonly<Record<string, Response>> = {
   "has a broken connection": "connection breaks",
   "ends without results": { results: ["nothing", "nothing"] },
   "gets a proxy's 502": { proxyStatus: 502 },
+  "gets an unknown proxy's 503": { proxyStatus: 503 },
+  "ends with a gateway's unavailable": { gatewayError: "unavailable" },
   "gets a proxy's 408": { proxyStatus: 408 },
   "gets a proxy's 499": { proxyStatus: 499 },
   "ends with a gateway's error": { gatewayError: "resource_exhausted" },
@@ -294,8 +296,12 @@ const FAILURES: readonly Case[] = [
       ],
     }),
   ),
-  ...(["connection refused", { error: "overloaded" }] as const).map((respond): Case => ({
-    name: `after ${JSON.stringify(respond)} for a batch, also a write without an id continues at the next address`,
+  ...Object.entries<Response>({
+    "a refused connection": "connection refused",
+    overloaded: { error: "overloaded" },
+    "the 503 of a proxy without a node": NO_NODE_BEHIND_PROXY,
+  }).map(([what, respond]): Case => ({
+    name: `after ${what} for a batch, also a write without an id continues at the next address`,
     client: { addresses: 2 },
     steps: [
       WRITES_IN_FLIGHT,

@@ -38,7 +38,7 @@ test.each([
   [413, "too_large", 1],
   [429, "overloaded", 1],
   [502, "outcome_unknown", 1],
-  [503, "unavailable", 3],
+  [503, "outcome_unknown", 1],
   [504, "outcome_unknown", 1],
 ] as const)("a proxy's status %i is %s after %i request(s)", async (status, code, requests) => {
   for (const page of PAGES) {

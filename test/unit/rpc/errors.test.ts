@@ -63,7 +63,7 @@ test("a unary error is Connect's JSON, with the status that Connect has for its 
 
 test("another server's error is recognized by its Connect code", () => {
   const seen = (code: Code) => fromConnectError(new ConnectError("no", code)).code;
-  expect(seen(Code.Unavailable)).toBe("unavailable");
+  expect(seen(Code.Unavailable)).toBe("outcome_unknown");
   expect(seen(Code.DeadlineExceeded)).toBe("timeout");
   expect(seen(Code.Unknown)).toBe("outcome_unknown");
   for (const code of Object.values(Code)) {
@@ -80,8 +80,9 @@ test.each<[status: number, code: ErrorCode]>([
   [404, "not_found"],
   [413, "too_large"],
   [429, "overloaded"],
-  [503, "unavailable"],
-  ...[302, 500, 502, 504, 520].map((status) => [status, "outcome_unknown"] as [number, ErrorCode]),
+  ...[302, 500, 502, 503, 504, 520].map(
+    (status) => [status, "outcome_unknown"] as [number, ErrorCode],
+  ),
 ])("a proxy's page with status %i is %s, for any body", (status, code) => {
   const pages = ["<html>", "", `{"code":"already_exists"}`, `{"code":401,"message":"no"}`, "[1]"];
   // These statuses say nothing, so the Connect code decides.
@@ -93,16 +94,6 @@ test.each<[status: number, code: ErrorCode]>([
       `HTTP status ${status} from nginx/1.22.1 at http://proxy, not from a node: `,
     );
   }
-});
-
-test("Envoy's 503 means that nothing was done only if Envoy did not forward the request", () => {
-  const seen = (reason: string) => {
-    const page = `upstream connect error or disconnect/reset before headers. reset reason: ${reason}`;
-    return errorFromResponse(503, new Headers(), utf8.encode(page)).code;
-  };
-  expect(seen("connection termination")).toBe("outcome_unknown");
-  expect(seen("remote connection failure, transport failure reason: x")).toBe("unavailable");
-  expect(seen("overflow")).toBe("unavailable");
 });
 
 test("the caller gets no details of a defect", () => {

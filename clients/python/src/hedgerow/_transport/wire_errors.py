@@ -30,12 +30,18 @@ _PROXY_ERRORS = {
     413: ("too_large", "raise the proxy's limit for request bodies"),
     429: ("overloaded", "raise the proxy's rate limit, or try again later"),
     502: ("outcome_unknown", _NODES_FIX),
-    503: ("unavailable", _NODES_FIX),
+    503: ("outcome_unknown", _NODES_FIX),
     504: ("outcome_unknown", f"raise the proxy's timeout, and {_NODES_FIX}"),
 }
-# Reasons in Envoy's 503. A node may have received the request if only the first pattern matches.
-_MAYBE_SENT = re.compile(rb"disconnect/reset before headers")
-_NOT_SENT = re.compile(rb"connection (failure|timeout)|overflow|refused")
+_NEVER_FORWARDED = re.compile(
+    rb"headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow|(local|remote) refused)"  # Envoy
+    rb"|^no healthy upstream"  # Envoy
+    rb"|No server is available to handle this request"  # HAProxy
+    rb"|503 Service Temporarily Unavailable</h1></center>\s*<hr><center>nginx"  # nginx
+    rb"|^the node is starting"  # a node of 0.1.0
+)
+"""The pages of a 503 which prove that no node got the request. Platforms also send that status if a node dies during a
+call, and so does Envoy with other reasons. After its own retries Envoy names only the last reason."""
 
 
 def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowError:
@@ -138,8 +144,14 @@ def _proxy_error(
 ) -> HedgerowError:
     """`body` is None for a stream, since Connect drops it. The outcome of a 503 is then unknown."""
     code, fix = _PROXY_ERRORS.get(status, ("outcome_unknown", _ADDRESS_FIX))
-    if status == 503 and (body is None or (_MAYBE_SENT.search(body) and not _NOT_SENT.search(body))):
-        code = "outcome_unknown"
+    if status == 503 and body is not None and _was_never_forwarded(headers, body):
+        code = "unavailable"
     retry_after = headers.get("retry-after", "")
     delay = int(retry_after) if retry_after.isdecimal() else math.inf if status == 429 else 0
     return HedgerowError(code, f"HTTP status {status} from {address}, not from a node: {fix}", retry_delay=delay)
+
+
+def _was_never_forwarded(headers: Mapping[str, str] | pyqwest.Headers, body: bytes) -> bool:
+    if not body:
+        return headers.get("server") == "Caddy"  # it has no pages
+    return _NEVER_FORWARDED.search(body) is not None

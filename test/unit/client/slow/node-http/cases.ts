@@ -176,8 +176,11 @@ export const CASES: Record<string, (world: World) => Promise<void>> = {
     await until("the old connection ends", () => client?.resume().readable === false);
   },
 
-  async "a server refuses a stream: the call is unavailable"(world) {
-    await fails(() => world.call("/refuse"), "unavailable", "has refused");
+  async "a server refuses a stream, as HAProxy does after forwarding it: the call is not unavailable"(
+    world,
+  ) {
+    const outcome = await world.call("/refuse").catch((error: Error) => error.message);
+    same(/REFUSED_STREAM|HTTP\/2 code 7/.test(outcome), true);
   },
 
   async "a GOAWAY crosses a call: that call is unavailable, and an earlier one is not"(world) {

@@ -14,8 +14,9 @@ async function clientOptions(emulatorHost: string | null) {
     // Reconnects quickly. The default of 120 s is longer than most leases.
     "grpc.initial_reconnect_backoff_ms": 100,
     "grpc.max_reconnect_backoff_ms": 1_000,
-    // Detects and replaces a silent connection while calls wait on it.
-    "grpc.keepalive_time_ms": 10_000,
+    // Ends a long call on a dead connection. As in Google's own client: its servers close a connection with a ping
+    // more often than every 30 s. `LiveClient` protects the lease.
+    "grpc.keepalive_time_ms": 120_000,
     "grpc.keepalive_timeout_ms": 5_000,
   };
   if (emulatorHost === null) return common;

@@ -137,6 +137,8 @@ export function spannerError(what: string, database: string, error: unknown): He
     case Grpc.ALREADY_EXISTS:
       return failed("conflict", "a row with this key exists: read it and decide again");
     case Grpc.RESOURCE_EXHAUSTED:
+      if (NOT_FROM_SPANNER.test(messageOf(error)))
+        return failed("unavailable", `${name}: ${oneLine(error)}: repeat the call`);
       return failed("unavailable", `${name} is over its quota: give the instance more capacity`);
     case Grpc.PERMISSION_DENIED:
       if ((error as { reason?: string }).reason === "SERVICE_DISABLED") {

@@ -21,7 +21,7 @@ const State = { IDLE: 0, CONNECTING: 1, READY: 2 } as const;
 
 /**
  * The current client. If its connection is silent, for example because a device on the path has dropped it, another
- * client replaces it. gRPC's keepalive would take 15 s to notice, and calls would wait forever for a connection that is
+ * client replaces it. gRPC's keepalive would take two minutes to notice, and calls would wait forever for a connection that is
  * never established.
  */
 export class LiveClient {

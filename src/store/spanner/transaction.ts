@@ -239,10 +239,26 @@ export class SpannerTransaction {
         await this.clients.use(operation, (client) => client.rollback(request, call));
         return true;
       } catch (error) {
-        if (!mayStillCommit(error)) return true;
+        // Spanner refuses a rollback once the commit has arrived, even if that still waits for its locks.
+        const isCommitCalled = this.#committing && grpcCode(error) === Grpc.FAILED_PRECONDITION;
+        if (isCommitCalled ? await this.#hasCommitEnded(operation) : !mayStillCommit(error))
+          return true;
       }
       await sleep(clock, backoffMs(random, tries, REPLAY_PAUSE_MS.first, REPLAY_PAUSE_MS.longest));
     }
     return false;
+  }
+
+  /** Sends a commit again that Spanner has received. Returns whether Spanner has responded with its outcome. */
+  async #hasCommitEnded(operation: Operation): Promise<boolean> {
+    const transactionId = this.#selector?.id ?? null;
+    const request = { session: this.session, transactionId, mutations: this.#mutations };
+    const call = { timeout: ROLLBACK_TIMEOUT_MS, retry: null };
+    try {
+      await this.clients.use(operation, (client) => client.commit(request, call));
+      return true;
+    } catch (error) {
+      return !mayStillCommit(error);
+    }
   }
 }

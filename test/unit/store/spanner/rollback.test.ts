@@ -30,7 +30,7 @@ describe("a rollback", () => {
   });
 
   test.each([Grpc.NOT_FOUND, Grpc.FAILED_PRECONDITION])(
-    "is not repeated after code %d, since the transaction has ended",
+    "is not repeated after code %d, if the transaction has ended",
     async (code) => {
       const world = await unsettled(false);
       world.spanner.last("rollback").fail(code);
@@ -38,6 +38,20 @@ describe("a rollback", () => {
       expect(world.spanner.of("rollback").length).toBe(1);
     },
   );
+
+  test("that is refused since the commit has arrived makes later transactions wait for that commit's outcome", async () => {
+    const world = await unsettled(true);
+    const { request } = world.spanner.last("commit");
+    world.spanner.next("commit", "silence");
+    world.spanner.last("rollback").fail(Grpc.FAILED_PRECONDITION);
+    const next = world.transact();
+    await world.pass(500);
+    expect(await outcome(next)).toBe("pending");
+    expect(world.spanner.last("commit").request).toEqual(request);
+    world.spanner.last("commit").answer();
+    await settled();
+    expect(await outcome(next)).toBe(COMMIT_MICROS);
+  });
 
   test("goes on while a commit that was sent may arrive, and later transactions wait", async () => {
     const world = await unsettled(true);

@@ -2,7 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import { exceeds, SPANNER_LIMITS } from "../../limits.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
-import { fencedError } from "../calls.ts";
+import { fencedError, timeLeft } from "../calls.ts";
 import {
   type Commit,
   type CommitOutcome,
@@ -14,6 +14,7 @@ import {
 } from "../ports.ts";
 import type { Connection } from "./connection.ts";
 import { lookUp } from "./look-up.ts";
+import type { TimeIndex } from "./time-index.ts";
 import type { SpannerTransaction } from "./transaction.ts";
 import { COMMIT_TIMESTAMP, insert, insertOrUpdate, microsOf, type Mutation } from "./values.ts";
 
@@ -27,6 +28,7 @@ const TIMESTAMP_BYTES = 12;
 export async function commitRows(
   connection: Connection,
   tables: TableNames,
+  index: TimeIndex,
   { rows, expected, fences, validUntil }: Commit,
   fence: Fence | null,
   options: CallOptions,
@@ -38,10 +40,14 @@ export async function commitRows(
   const locks = [...fences, ...(fence === null ? [] : [fence])].map(({ name }) => name);
   const keys = expected.map(({ key }) => key);
   const isBlind = locks.length + keys.length === 0 && validUntil === Infinity && rows.length > 0;
-  try {
-    if (isBlind) return committed(await connection.write("commit", options, mutations));
-    return await connection.readWrite<CommitOutcome>("commit", options, async (transaction) => {
-      const { tokens, newest, time } = await lookUp(transaction, tables, { keys, ids: [], locks });
+  const rest = timeLeft(connection.runtime.clock, options);
+  const commit = (byTime: string): Promise<CommitOutcome> =>
+    connection.readWrite<CommitOutcome>("commit", rest(), async (transaction) => {
+      const { tokens, newest, time } = await lookUp(transaction, tables, byTime, {
+        keys,
+        ids: [],
+        locks,
+      });
       if (fence !== null && tokens.at(-1) !== fence.token) throw fencedError(fence.name);
       const holds =
         time <= validUntil &&
@@ -51,6 +57,9 @@ export async function commitRows(
       transaction.write(...mutations);
       return rows.length === 0 ? committed(time) : committed;
     });
+  try {
+    if (isBlind) return committed(await connection.write("commit", options, mutations));
+    return await (keys.length === 0 ? commit(index.plainTable) : index.use(commit));
   } catch (error) {
     if (HedgerowError.is(error, "conflict")) return REFUSED; // a row's key and id exist
     const oversized = HedgerowError.is(error, "store_failed") ? rows.flatMap(sizeErrorOf) : [];

@@ -18,6 +18,7 @@ import { checkFence, commitRows } from "./log-writes.ts";
 import { ENTRY_COLUMNS, entryOf, NEWEST_ID, ENTRY_BYTES } from "./log-row.ts";
 import { lookUp } from "./look-up.ts";
 import { readChanges, readNewest } from "./prefix-reads.ts";
+import { TimeIndex } from "./time-index.ts";
 import type { SnapshotReader } from "./transaction.ts";
 import { deleteVersions, type OldVersion, oldVersions } from "./trim.ts";
 import { microsOf, type Statement, statement } from "./values.ts";
@@ -44,9 +45,23 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   const { lockTable, logTable } = tables;
   const { clock } = connection.runtime;
   const table = `\`${logTable}\``;
+  const index = new TimeIndex(logTable, clock);
+
+  /** Runs reads of versions by time. `byTime`: the table's name for them. */
+  function readByTime<T>(
+    what: string,
+    options: CallOptions,
+    work: (snapshot: SnapshotReader, byTime: string) => Promise<T>,
+  ): Promise<T> {
+    const rest = timeLeft(clock, options);
+    return index.use((byTime) =>
+      connection.readOnly(what, rest(), (snapshot) => work(snapshot, byTime)),
+    );
+  }
 
   /** Query for versions of a key, from a position on (null: the first). Ignores fractions of microseconds. */
   function versions(
+    byTime: string,
     columns: string,
     key: string,
     { oldestFirst, count }: ReadRange,
@@ -56,7 +71,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
       ? ["timestamp >= @at AND (timestamp >= @next OR id > @id)", "timestamp, id"]
       : ["timestamp < @next AND (timestamp < @at OR id < @id)", "timestamp DESC, id DESC"];
     const isBounded = count < Number.MAX_SAFE_INTEGER;
-    const sql = `SELECT ${columns} FROM ${table}
+    const sql = `SELECT ${columns} FROM ${byTime}
       WHERE key = @key AND ${from === null ? "timestamp IS NOT NULL" : after}
       ORDER BY ${order} ${isBounded ? "LIMIT @count" : ""}`;
     return statement(sql, {
@@ -72,19 +87,24 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
 
   async function readVersions(
     snapshot: SnapshotReader,
+    byTime: string,
     key: string,
     range: ReadRange,
     from: LogCursor | null,
   ): Promise<StoredEntry[]> {
-    const query = versions(ENTRY_COLUMNS.join(", "), key, range, from);
+    const query = versions(byTime, ENTRY_COLUMNS.join(", "), key, range, from);
     // Values of other programs may be so large that two exceed a plain response.
     const rows = await snapshot.query(query, range.count === 1 ? "small" : "large");
     return rows.map(entryOf);
   }
 
-  async function readSmallNewest(snapshot: SnapshotReader, key: string): Promise<StoredEntry[]> {
+  async function readSmallNewest(
+    snapshot: SnapshotReader,
+    byTime: string,
+    key: string,
+  ): Promise<StoredEntry[]> {
     const rows = await snapshot.query(
-      versions(columnsUpTo(SMALL_VALUE_BYTES), key, readRange(0), null),
+      versions(byTime, columnsUpTo(SMALL_VALUE_BYTES), key, readRange(0), null),
       "small",
     );
     return rows.map((row) => ({ ...entryOf(row), value: row[VALUE_COLUMN] ?? OMITTED_VALUE }));
@@ -118,13 +138,13 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
 
     async commit(commit, fence, options = {}) {
       checkCommit(commit, fence, ABILITIES, SPANNER_LIMITS);
-      return commitRows(connection, tables, commit, fence, options);
+      return commitRows(connection, tables, index, commit, fence, options);
     },
 
     async lookUp(lookup, options = {}) {
       checkLookup(lookup, SPANNER_LIMITS);
-      return connection.readOnly("look up versions", options, async (snapshot) => {
-        const found = await lookUp(snapshot, tables, lookup);
+      return readByTime("look up versions", options, async (snapshot, byTime) => {
+        const found = await lookUp(snapshot, tables, byTime, lookup);
         return { ...found, time: snapshot.readMicros };
       });
     },
@@ -144,10 +164,10 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
 
     async read(key, limit, options = {}) {
       checkKey(key, SPANNER_LIMITS);
-      return connection.readOnly("read", options, (snapshot) =>
+      return readByTime("read", options, (snapshot, byTime) =>
         options.omitsLargeValue
-          ? readSmallNewest(snapshot, key)
-          : readVersions(snapshot, key, readRange(limit), null),
+          ? readSmallNewest(snapshot, byTime, key)
+          : readVersions(snapshot, byTime, key, readRange(limit), null),
       );
     },
 
@@ -156,13 +176,16 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
       checkKey(key, SPANNER_LIMITS);
       checkCount(size.count);
       const newest = (count: number) => ({ oldestFirst: false, count });
-      return connection.readOnly("read a page", options, async (snapshot) => {
+      return readByTime("read a page", options, async (snapshot, byTime) => {
         const sizes = await snapshot.query(
-          versions(ENTRY_BYTES, key, newest(size.count + 1), before),
+          versions(byTime, ENTRY_BYTES, key, newest(size.count + 1), before),
         );
         const { taken, more } = fillPage(sizes, ([bytes]) => Number(bytes), size);
         if (taken.length === 0) return { entries: [], more };
-        return { entries: await readVersions(snapshot, key, newest(taken.length), before), more };
+        return {
+          entries: await readVersions(snapshot, byTime, key, newest(taken.length), before),
+          more,
+        };
       });
     },
 
@@ -173,11 +196,14 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
       const oldest = (count: number): ReadRange => ({ oldestFirst: true, count });
       const columns = `${columnsUpTo(Math.floor(untilBytes / limit))}, IFNULL(BYTE_LENGTH(value), 0)`;
       // A statement cannot limit the sum of the values. So large ones need a second query, once their sizes are known.
-      return connection.readOnly("read on", options, async (snapshot) => {
-        const rows = await snapshot.query(versions(columns, key, oldest(limit), after), "large");
+      return readByTime("read on", options, async (snapshot, byTime) => {
+        const rows = await snapshot.query(
+          versions(byTime, columns, key, oldest(limit), after),
+          "large",
+        );
         const taken = takeUntilBytes(rows, (row) => Number(row.at(-1)), untilBytes);
         if (taken.every((row) => row[VALUE_COLUMN] !== null)) return taken.map(entryOf);
-        return readVersions(snapshot, key, oldest(taken.length), after);
+        return readVersions(snapshot, byTime, key, oldest(taken.length), after);
       });
     },
 

@@ -13,10 +13,12 @@ const FEW_KEYS = 100;
 /**
  * Reads the database's clock, tokens and newest versions in one query, and versions by their ids in a second read.
  * It reads only the token of a lock's row. Renewals write only `heartbeat`, so they and commits never block each other.
+ * `byTime`: the log table's name from `TimeIndex`.
  */
 export async function lookUp(
   reader: Pick<SpannerTransaction, "query" | "read">,
   { lockTable, logTable }: TableNames,
+  byTime: string,
   { keys, ids, locks }: Lookup,
 ): Promise<LookupResult> {
   const selects = [`SELECT "time", "", "", "", "", CURRENT_TIMESTAMP()`];
@@ -32,7 +34,7 @@ export async function lookUp(
         : `(SELECT DISTINCT key AS k FROM \`${logTable}\` WHERE key IN UNNEST(@keys))`;
     selects.push(
       `SELECT "key", k, id, "", leader, timestamp FROM ${wanted}, UNNEST(ARRAY(
-        SELECT AS STRUCT id, leader, timestamp FROM \`${logTable}\` WHERE key = k AND timestamp IS NOT NULL
+        SELECT AS STRUCT id, leader, timestamp FROM ${byTime} WHERE key = k AND timestamp IS NOT NULL
         ORDER BY timestamp DESC, id DESC LIMIT 1))`,
     );
   }

@@ -2,6 +2,8 @@ import { expect, spyOn, test } from "bun:test";
 import { microsOf } from "../../../../../src/store/spanner/values.ts";
 import { entry } from "../../../../contract/world.ts";
 import { append, commitOf } from "../../../../kit/append.ts";
+import { changeSchema, freshDatabase } from "../../../../kit/spanner/database.ts";
+import { ddlStatements } from "../../../../../src/store/spanner/ddl.ts";
 import { useBoth } from "../../../../kit/spanner/go-kit.ts";
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 import { spannerWorld } from "../../../../contract/spanner-world.ts";
@@ -64,6 +66,35 @@ describeWithEmulator("reads of the log", () => {
     expect(lookup?.[0]).not.toHaveProperty("requestOptions");
     expect(scan?.[0]).toMatchObject({ requestOptions: { priority: "PRIORITY_LOW" } });
     expect(scan?.[1].timeout).toBeGreaterThan(60_000);
+  });
+
+  test("reads and conditions name the index by time, and do without it once it is dropped", async () => {
+    const tables = { lockTable: "locktable", logTable: "logtable" };
+    await using database = await freshDatabase(ddlStatements(tables));
+    const client = await makeClient(database.host);
+    await using connection = new Connection({
+      client,
+      database: database.path,
+      runtime: systemRuntime(),
+    });
+    await append(spannerLog(connection, tables), [entry("k", "1", "v")]);
+    const sent = spyOn(client, "executeSql");
+    const read = async (log: LogStore) =>
+      expect(await log.read("k", 0)).toMatchObject([{ id: "1" }]);
+    const check = async (log: LogStore) => {
+      const commit = { ...commitOf([]), expected: [{ key: "k", id: "1" }] };
+      expect(await log.commit(commit, null)).toMatchObject({ kind: "committed" });
+    };
+    /** Whether each query of two calls has named the index. */
+    const hintsOf = async (call: typeof read) => {
+      const log = spannerLog(connection, tables);
+      sent.mockClear();
+      for (let i = 0; i < 2; i++) await call(log);
+      return sent.mock.calls.map(([request]) => request?.sql?.includes("FORCE_INDEX"));
+    };
+    for (const call of [read, check]) expect(await hintsOf(call)).toEqual([true, true]);
+    await changeSchema(database, "DROP INDEX logtable_by_time");
+    for (const call of [read, check]) expect(await hintsOf(call)).toEqual([true, false, false]);
   });
 
   test("versions with one timestamp are ordered by id across pages of history, and trimmed one by one", async () => {

@@ -17,7 +17,7 @@ export class ProcessNode {
   readonly evaluation: object = EVALUATION;
   /** Locks that the node holds in its store, by name. */
   readonly locks = new Map<string, LeftLock>();
-  /** Milliseconds that the stop may take in addition, for routed requests and scheduled jobs. */
+  /** Milliseconds that the stop may take in addition, for routed requests, scheduled jobs and spilled records. */
   drainMs = () => 0;
   readonly #all: ProcessNodes;
   readonly #starting = new AbortController();

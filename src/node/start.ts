@@ -12,6 +12,7 @@ import { containerMemoryBytes, processLimits } from "../runtime/process-limits.t
 import type { CallOptions, Clock, Runtime } from "../runtime/runtime.ts";
 import { systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
+import { DEPARTURE_MS } from "../spill/remote/departure.ts";
 import { NO_STORE } from "../store/open.ts";
 import { resolveAll } from "./address.ts";
 import type { HedgerowNode } from "../api/node.ts";
@@ -226,7 +227,10 @@ async function startParts(
   );
   opening.defer(() => listener.stop());
   opening.defer(() => core.stop());
-  processNode.drainMs = () => (route?.drainMs ?? 0) + (store === null ? 0 : core.schedules.graceMs);
+  processNode.drainMs = () => {
+    const workMs = (route?.drainMs ?? 0) + (store === null ? 0 : core.schedules.graceMs);
+    return Math.max(workMs, core.spill.host.stores > 0 ? DEPARTURE_MS : 0);
+  };
   if (nodeRoute !== undefined) {
     opening.use(nodeRoute);
     outsideTraces(() => nodeRoute.start());

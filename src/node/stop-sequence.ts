@@ -106,6 +106,7 @@ export class StopSequence {
     if (this.parts.hasStarted() && gossip.state === PeerState.PARTICIPANT) {
       gossip.changeState(PeerState.TERMINATING);
     }
+    this.parts.spill.leave();
     this.#phase = election === null ? "releasing" : "ending-work";
     if (election === null) return;
 
@@ -181,6 +182,8 @@ export class StopSequence {
     steps.defer(() => joining.stop());
     steps.defer(() => spill.stop());
     steps.defer(() => this.#finishNotices());
+    // Other nodes' records have been moving away since the stop began. No release waits for them.
+    steps.defer(() => spill.finishLeaving() ?? undefined);
     // No call waits for the commit of an alarm, or of a message whose sender has left.
     const { keySteps } = this.parts;
     if (keySteps !== null) steps.defer(() => keySteps.commitsEnded());

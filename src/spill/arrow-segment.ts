@@ -115,6 +115,11 @@ export function decodeArrow(
     bytes.length === layout.bytes && sums.all().every((sum, i) => sum === layout.checksums[i]);
   if (!same)
     throw new HedgerowError("data_lost", "the checksum differs from that of the written data");
+  return columnsOf(bytes, layout);
+}
+
+/** The columns in a segment's verified bytes, as views. */
+export function columnsOf(bytes: Uint8Array, layout: Layout): Columns {
   return {
     offsets: new Int32Array(bytes.buffer, bytes.byteOffset + layout.offsetsAt, layout.count + 1),
     values: bytes.subarray(layout.valuesAt, layout.valuesAt + layout.valueBytes),

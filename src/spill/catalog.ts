@@ -51,6 +51,8 @@ export interface RemoteSegments {
     signal: AbortSignal | undefined,
     onBytes?: (end: number) => void,
   ): Promise<void>;
+  /** Called when a segment has moved away from this location. Fetches no longer wait for its host. */
+  forget(location: RemoteLocation): void;
   /** Frees all of the store's segments in the background. Segments on unreachable nodes expire with their leases. */
   free(): void;
 }
@@ -105,6 +107,13 @@ export class Catalog {
     const stored = new StoredSegment(this.count, location);
     this.segments.push(stored);
     return stored;
+  }
+
+  /** Records that a segment has moved, and so is available. */
+  relocate(stored: StoredSegment, location: SegmentLocation): void {
+    stored.location = location;
+    stored.lost = null;
+    this.#lost.delete(stored);
   }
 
   /** Index of the segment with record `index`, which must exist. */

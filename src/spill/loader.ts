@@ -37,8 +37,8 @@ export class Loader {
   async load(stored: StoredSegment, signal?: AbortSignal): Promise<Loaded<Columns>> {
     const { location } = stored;
     if (location.tier !== "localMemory") {
-      const { columns, release } = await this.#fetch(stored, location, signal);
-      return { content: columns, release };
+      const file = await this.#fetch(stored, location, signal);
+      return file ? { content: file.columns, release: file.release } : this.load(stored, signal);
     }
     const { segment } = location;
     segment.pin();
@@ -53,8 +53,8 @@ export class Loader {
     await loadArrow();
     const { location } = stored;
     if (location.tier !== "localMemory") {
-      const { bytes, release } = await this.#fetch(stored, location, signal);
-      return { content: bytes, release };
+      const file = await this.#fetch(stored, location, signal);
+      return file ? { content: file.bytes, release: file.release } : this.file(stored, signal);
     }
     const { pieces, layout } = encodeArrow(location.segment);
     const { bytes, release } = this.#memory(layout.bytes);
@@ -66,11 +66,12 @@ export class Loader {
     return { content: bytes, release };
   }
 
+  /** Returns null if the segment has moved meanwhile, and its old location has failed. */
   async #fetch(
     stored: StoredSegment,
     location: Exclude<SegmentLocation, { tier: "localMemory" }>,
     signal?: AbortSignal,
-  ): Promise<LoadedFile> {
+  ): Promise<LoadedFile | null> {
     const { layout } = location;
     try {
       if (location.tier === "localDisk") return loadFile(location);
@@ -83,6 +84,7 @@ export class Loader {
       return { bytes, columns: decodeArrow(bytes, layout, sums), release };
     } catch (error) {
       if (!HedgerowError.is(error, "data_lost", "out_of_reach")) throw error;
+      if (stored.location !== location) return null;
       const code = error.code === "data_lost" ? "data_lost" : "out_of_reach";
       const { lost } = stored;
       // A known loss is reported as such, even if the host does not respond.

@@ -21,6 +21,7 @@ import type { RemoteLeases } from "./remote/remote-leases.ts";
 import { freeLocation } from "./placer.ts";
 import { Reader } from "./reader.ts";
 import { abandoned, References } from "./references.ts";
+import { Relocator } from "./relocator.ts";
 import { Writer } from "./writer.ts";
 
 /** Options of a store. All stores of the node share the budgets. */
@@ -40,8 +41,8 @@ const DEFAULT_AT_TIMEOUT_MS = 30_000;
  *
  * Writers add records through the `Appender`, which fills segments and moves those beyond the memory limit to disk or
  * to other nodes. The `Catalog` lists the segments with their locations. Readers get segments from the `Loader`, and
- * reads of single remote records go through the `SegmentCache`. `References` ends the store when it has been unused for
- * too long.
+ * reads of single remote records go through the `SegmentCache`. The `Relocator` moves segments away from a host that
+ * stops. `References` ends the store when it has been unused for too long.
  */
 export class LocalSpillStore implements SpillStore {
   readonly name: string;
@@ -50,6 +51,7 @@ export class LocalSpillStore implements SpillStore {
   readonly catalog = new Catalog();
   readonly references: References;
   readonly loader: Loader;
+  readonly relocator: Relocator;
   /** The writers of clients. */
   readonly writers: NumberedWriters;
   readonly #memory: Budget;
@@ -83,7 +85,10 @@ export class LocalSpillStore implements SpillStore {
     this.#memory = memory;
     this.#disk = disk;
     const [remote, closed] = [this.#remote, this.#closed.signal];
-    this.#appender = new Appender({ ...options, memory, disk, catalog, remote, closed });
+    const parts = { ...options, memory, disk, catalog, remote, closed };
+    this.#appender = new Appender(parts);
+    const firstMoves = () => this.#appender.moves;
+    this.relocator = new Relocator({ ...parts, loader: this.loader, firstMoves });
     this.writers = new NumberedWriters(name, this.#appender);
   }
 

@@ -31,7 +31,15 @@ export class Placer {
     // Starts the write without any wait, since a caller that appends in a tight loop lets nothing else run.
     const loading = loadArrow();
     if (loading !== null) await loading;
-    const encoded = encodeArrow(segment);
+    return this.placeEncoded(encodeArrow(segment), closed);
+  }
+
+  /** Like `place`. For `onFailed` see `RemoteSegments.put`. */
+  async placeEncoded(
+    encoded: ArrowSegment,
+    closed: AbortSignal,
+    onFailed?: () => void,
+  ): Promise<SegmentLocation> {
     const { files, disk, remote, warner, name } = this.options;
     let why = disk.isLimiting ? "its limits allow no more on this node" : "this node is full";
     let cause: unknown;
@@ -49,7 +57,7 @@ export class Placer {
       this.#sending++;
       try {
         closed.throwIfAborted();
-        return await remote.put(encoded, closed);
+        return await remote.put(encoded, closed, onFailed);
       } catch (error) {
         if (!HedgerowError.is(error, "no_space")) throw error;
         why = `${why}; ${error.message}`;

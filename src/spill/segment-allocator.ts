@@ -1,3 +1,4 @@
+import type { Columns } from "./batch.ts";
 import type { Budget } from "./budget.ts";
 import { bufferBytes, type BufferPool } from "./buffer-pool.ts";
 import type { Catalog, StoredSegment } from "./catalog.ts";
@@ -102,6 +103,14 @@ export class SegmentAllocator {
     if (bytes > allocated * TRIMMED_SHARE) return active;
     this.options.memory.take(bytes);
     return replace(active, this.#make({ size, count }, active.staged));
+  }
+
+  /** Returns a segment with a copy of the records, or null if the limit does not allow it. May throw `no_space`. */
+  copyToMemory(records: Columns, count: number): Segment | null {
+    const shape = { size: bufferBytes(sizeFor(count, records.values.length)), count };
+    const segment = this.#inMemory(shape, shape, 0);
+    segment?.copyFrom(records, count);
+    return segment;
   }
 
   /** Whether the limit allows a staged segment to stay in memory. */

@@ -1,6 +1,8 @@
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, usageError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
+import type { PeerRoute } from "../rpc/port.ts";
+import { isAddress } from "../runtime/hosts.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { ScratchFiles } from "../runtime/scratch.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -12,6 +14,8 @@ import { endedStoreError, type Ending, FIX_AFTER, stoppedError } from "./errors.
 import { HANDLE_PREFIX, isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
 import { completeLimits, type Compression, otherLimit } from "./limits.ts";
 import { Overdraft } from "./overdraft.ts";
+import { Relocations } from "./relocations.ts";
+import { Departure } from "./remote/departure.ts";
 import { SegmentServer } from "./remote/segment-server.ts";
 import { RemoteLeases } from "./remote/remote-leases.ts";
 import type { SpillPeers } from "./remote/wire.ts";
@@ -20,6 +24,8 @@ import { LocalSpillStore, type StoreOptions } from "./local-spill-store.ts";
 const WHAT = "name of the spill store";
 /** Maximum closed stores to remember, which explain the error for a missing one. */
 const MAX_CLOSED = 1_000;
+/** Maximum characters of a damaged handle in its error. */
+const MAX_SHOWN = 200;
 
 interface ClosedStore {
   readonly name: string;
@@ -50,13 +56,16 @@ export interface SpillOptions {
  *
  * Each `LocalSpillStore` has its own limits within the node's budgets of memory and disk, and all share one
  * `BufferPool`. `RemoteLeases` keeps this node's segments alive on other nodes. The `SegmentServer` is its counterpart:
- * it stores the segments of other nodes, within the same budgets.
+ * it stores the segments of other nodes, within the same budgets. When the node stops, its `Departure` asks the
+ * `Relocations` of those nodes to move them.
  */
 export class Spill {
   readonly memory: Budget;
   readonly disk: Budget;
   /** Stores segments for other nodes. */
   readonly host: SegmentServer;
+  /** Serves the hosts of this node's segments. */
+  readonly routes: readonly PeerRoute[];
   /** Options that all stores share. */
   readonly #shared: Omit<StoreOptions, "name" | "handle" | "limits" | "onEnded">;
   readonly #stores = new Map<string, LocalSpillStore>();
@@ -64,6 +73,9 @@ export class Spill {
   readonly #closed = new RecentMap<string, ClosedStore>(MAX_CLOSED);
   readonly #closedHandles = new RecentMap<string, ClosedStore>(MAX_CLOSED);
   #created = 0;
+  #isLeaving = false;
+  /** null unless other nodes had segments here when the node began to stop. */
+  #departure: Departure | null = null;
   #stopped = false;
 
   constructor(private readonly options: SpillOptions) {
@@ -87,6 +99,8 @@ export class Spill {
       logger,
       cluster: cluster ?? null,
     });
+    const relocators = () => [...this.#stores.values()].map(({ relocator }) => relocator);
+    this.routes = [new Relocations({ clock, logger, relocators }).route];
   }
 
   /** Number of stores. */
@@ -134,9 +148,19 @@ export class Spill {
     if (this.#stopped) throw stoppedError();
     const store = this.#byHandle.get(nameOrHandle) ?? this.#stores.get(nameOrHandle);
     if (store !== undefined) return store;
+    if (this.#isDamagedHandle(nameOrHandle)) {
+      const problem = `the handle ${JSON.stringify(nameOrHandle.slice(0, MAX_SHOWN))} is damaged`;
+      throw usageError(`${problem}: pass the store's handle unchanged, without spaces or newlines`);
+    }
     throw isHandle(nameOrHandle)
       ? this.#unknownHandleError(nameOrHandle)
       : this.#unknownNameError(nameOrHandle);
+  }
+
+  /** In a cluster each handle ends with an address. */
+  #isDamagedHandle(text: string): boolean {
+    if (this.options.cluster === undefined || !text.includes(HANDLE_PREFIX)) return false;
+    return !isHandle(text) || !isAddress(text.slice(text.indexOf("@") + 1));
   }
 
   #unknownNameError(name: string): HedgerowError {
@@ -195,6 +219,33 @@ export class Spill {
    */
   addressVacated(address: string): void {
     this.#shared.leases?.addressVacated(address);
+  }
+
+  /** Called when the node begins to stop. Takes no more segments of other nodes, and has theirs moved away. Idempotent. */
+  leave(): void {
+    if (this.#isLeaving) return;
+    this.#isLeaving = true;
+    this.host.leave();
+    const { clock, logger, cluster } = this.options;
+    if (cluster === undefined || this.host.stores === 0) return;
+    this.#departure = new Departure({
+      ...cluster,
+      clock,
+      logger,
+      owners: () => this.host.owners(),
+    });
+  }
+
+  /** Resolves when the moves that `leave` has asked for have ended, or their time is over. null if there are none. */
+  finishLeaving(): Promise<void> | null {
+    return this.#departure?.finish() ?? null;
+  }
+
+  /** Throws `unavailable` after `leave`, so a client creates its store at another node. */
+  checkStaying(): void {
+    if (!this.#isLeaving) return;
+    const problem = "the node is stopping, and a new spill store would end with it";
+    throw new HedgerowError("unavailable", `${problem}: create the store at another node`);
   }
 
   /** Frees all stores, and all segments of other nodes. Idempotent. */

@@ -150,7 +150,11 @@ export async function pour(store: SpillStore, from: number, to: number, bytes = 
 }
 
 /** Reads all, and throws unless record i is `record(i)`. */
-export async function checkAll(store: SpillStore, bytes = 100, from = 0): Promise<number> {
+export async function checkAll(
+  store: Pick<SpillStore, "reader">,
+  bytes = 100,
+  from = 0,
+): Promise<number> {
   let i = from;
   for await (const batch of store.reader({ from }).batches()) {
     if (batch.first !== i) throw new Error(`batch of ${batch.first} instead of ${i}`);

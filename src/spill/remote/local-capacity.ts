@@ -38,6 +38,7 @@ export class LocalCapacity {
   #refusals = 0;
   #timer: Timer | null = null;
   #stopped = false;
+  #isWithdrawn = false;
 
   constructor(private readonly options: LocalCapacityOptions) {}
 
@@ -51,6 +52,11 @@ export class LocalCapacity {
       cluster.notices.publish(encode(RoomResponseSchema, bigints(space)));
     }
     this.#timer = clock.schedule(PAUSE_MS, () => this.start());
+  }
+
+  /** Reports no capacity from now on. */
+  withdraw(): void {
+    this.#isWithdrawn = true;
   }
 
   stop(): void {
@@ -86,6 +92,7 @@ export class LocalCapacity {
   }
 
   #space(): Space {
+    if (this.#isWithdrawn) return { memory: 0, disk: 0 };
     const { memory, disk, files, clock } = this.options;
     const hasDisk = files !== null && clock.now() >= this.#diskFullUntil;
     return {

@@ -17,9 +17,13 @@ const MAX_PACKED_SHARE = 0.9;
 export class CompressedSegments implements RemoteSegments {
   constructor(private readonly inner: RemoteSegments) {}
 
-  async put(encoded: ArrowSegment, signal: AbortSignal): Promise<RemoteLocation> {
+  async put(
+    encoded: ArrowSegment,
+    signal: AbortSignal,
+    onFailed?: () => void,
+  ): Promise<RemoteLocation> {
     const smaller = await pack(encoded, signal);
-    if (smaller === null) return this.inner.put(encoded, signal);
+    if (smaller === null) return this.inner.put(encoded, signal, onFailed);
     const { pieces, packed } = smaller;
     const { layout } = encoded;
     const { bytes, frames: lengths, checksums } = packed;
@@ -45,6 +49,10 @@ export class CompressedSegments implements RemoteSegments {
     const bytes = into.subarray(layout.bytes);
     await this.inner.fetch(location, bytes, signal);
     await unpack(bytes, packed, into.subarray(0, layout.bytes), signal);
+  }
+
+  forget(location: RemoteLocation): void {
+    this.inner.forget(location);
   }
 
   free(): void {

@@ -33,6 +33,8 @@ export class PeerSegments implements RemoteSegments {
   readonly hosts: SegmentHosts;
   /** Bytes of the store's segments, also of those that are being sent, by tier and host. */
   readonly #used = new Map<string, number>();
+  /** The former locations of segments that have moved. */
+  readonly #forgotten = new WeakSet<RemoteLocation>();
   #nextId = 0;
   #freed = false;
 
@@ -80,7 +82,7 @@ export class PeerSegments implements RemoteSegments {
       } catch (error) {
         if (signal?.aborted) throw error;
         const isGone = isConnectionRefused(error) && !others().includes(host);
-        if (isGone || !isOutage(error)) {
+        if (isGone || this.#forgotten.has(location) || !isOutage(error)) {
           hosts.endOutage(host);
           const { code, why } = goneFrom(host, messageOf(error));
           throw new HedgerowError(code, why, { cause: error });
@@ -88,6 +90,13 @@ export class PeerSegments implements RemoteSegments {
         await sleep(clock, hosts.pauseMs(host, messageOf(error)), signal);
       }
     }
+  }
+
+  forget(location: RemoteLocation): void {
+    const { host, tier, packed, layout } = location;
+    this.#forgotten.add(location);
+    this.#countBytes(host, tier === "remoteMemory" ? "memory" : "disk", -(packed ?? layout).bytes);
+    if (this.#usedAt(host, "memory") + this.#usedAt(host, "disk") === 0) this.hosts.remove(host);
   }
 
   free(): void {
@@ -144,12 +153,15 @@ export class PeerSegments implements RemoteSegments {
   #allows(host: string, tier: RemoteTier, bytes: number): boolean {
     const { memoryBytes, diskBytes } = this.options.limits;
     const limit = tier === "memory" ? memoryBytes : diskBytes;
-    return (this.#used.get(`${tier} ${host}`) ?? 0) + bytes <= limit;
+    return this.#usedAt(host, tier) + bytes <= limit;
+  }
+
+  #usedAt(host: string, tier: RemoteTier): number {
+    return this.#used.get(`${tier} ${host}`) ?? 0;
   }
 
   #countBytes(host: string, tier: RemoteTier, bytes: number): void {
-    const key = `${tier} ${host}`;
-    this.#used.set(key, (this.#used.get(key) ?? 0) + bytes);
+    this.#used.set(`${tier} ${host}`, this.#usedAt(host, tier) + bytes);
   }
 
   async #send(

@@ -76,6 +76,12 @@ export class SegmentHosts {
     } else placed.renewedAt = Math.max(placed.renewedAt, sentAt);
   }
 
+  /** Called when all segments have moved away from the host. Its end is then no loss. */
+  remove(host: string): void {
+    this.#placed.delete(host);
+    this.endOutage(host);
+  }
+
   /** Records the incarnation of the process at the address. */
   noteIncarnation(host: string, incarnation: bigint): void {
     const placed = this.#placed.get(host);

@@ -57,6 +57,7 @@ export class SegmentServer {
   readonly capacity: LocalCapacity;
   readonly #holdings = new Map<string, Holding>();
   #stopped = false;
+  #isLeaving = false;
   /** Addresses whose process is being asked for its incarnation, and whether another one has joined there since. */
   readonly #asking = new Map<string, boolean>();
 
@@ -111,6 +112,17 @@ export class SegmentServer {
     else void this.#freeFormer(address);
   }
 
+  /** Addresses of the nodes that have segments here. */
+  owners(): Set<string> {
+    return new Set(this.#holdings.values().map(({ owner }) => owner.address));
+  }
+
+  /** Takes no more segments, not even those that are arriving. The others stay readable until `stop`. */
+  leave(): void {
+    this.#isLeaving = true;
+    this.capacity.withdraw();
+  }
+
   stop(): void {
     this.#stopped = true;
     this.capacity.stop();
@@ -123,6 +135,7 @@ export class SegmentServer {
     const budget = opening.inMemory ? memory : disk;
     const bytes = checkOpening(opening);
     if (this.#stopped) throw stoppedError();
+    if (this.#isLeaving) throw noSpaceError(opening, "it is stopping");
     if (!opening.inMemory && files === null) throw noSpaceError(opening, "it has no disk");
     const chargedBytes = opening.inMemory
       ? Math.max(bufferBytes(bytes), MIN_MEMORY_BYTES)
@@ -169,9 +182,10 @@ export class SegmentServer {
       timer.cancel();
     }
     // Frees the segment if the owner does not know that it is here, or if nothing would free it later.
-    if (!stream.signal.aborted && !this.#stopped) return this.#add(opening, held);
+    const isEnded = stream.signal.aborted || this.#stopped;
+    if (!isEnded && !this.#isLeaving) return this.#add(opening, held);
     held.free();
-    throw stoppedError();
+    throw isEnded ? stoppedError() : noSpaceError(opening, "it is stopping");
   }
 
   /** Adds a segment. Replaces an existing one with the same id. */

@@ -18,6 +18,8 @@ export const CALLS = SpillService.method;
 export const TRANSFER_MS = 60_000;
 /** Maximum milliseconds until a host accepts the stream. */
 export const OPEN_MS = 4_000;
+/** Maximum milliseconds that an owner waits for its moves before it responds to `MoveSpill`. */
+export const MOVE_WAIT_MS = 1_000;
 const INCARNATION_TIMEOUT_MS = 3_000;
 /** Maximum stores in one renewal. */
 export const MAX_RENEWED = 1_000;

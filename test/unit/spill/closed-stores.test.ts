@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import type { Peers } from "../../../src/rpc/port.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { outcomeOf, spillOf } from "../../kit/spill.ts";
 
@@ -50,4 +51,18 @@ test("a node's stores are listed by name, with limits and references", async () 
   await spill.stop();
   expect(store.stats().references).toBe(0);
   expect(() => spill.all()).toThrow("stopping");
+});
+
+test.each([
+  ["a newline", (handle: string) => `${handle}\n`],
+  ["a space before it", (handle: string) => ` ${handle}`],
+  ["quotes", (handle: string) => `"${handle}"`],
+  ["its end cut off", (handle: string) => handle.slice(0, -5)],
+])("a handle with %s is refused as damaged", async (_, damage) => {
+  const cluster = { self: "a:8080", peers: {} as Peers, incarnation: 1n, others: () => [] };
+  const spill = spillOf({ cluster, newId: () => "X@a:8080" });
+  const damaged = damage(spill.store("a").handle);
+  expect(await outcomeOf(() => spill.find(damaged))).toBe("invalid_argument");
+  expect(() => spill.find(damaged)).toThrow("is damaged: pass the store's handle unchanged");
+  await spill.stop();
 });

@@ -60,6 +60,10 @@ export class FakeRemoteSegments implements RemoteSegments {
     this.bring(this.kept.get(id) as Uint8Array, into, onBytes);
   }
 
+  forget({ id }: RemoteLocation): void {
+    this.kept.delete(id);
+  }
+
   free(): void {
     this.kept.clear();
   }

@@ -157,7 +157,10 @@ export class SpillNode {
       host: "127.0.0.1",
       port,
       tls: null,
-      routes: this.spill.host.routes.map((route) => this.#counted(route)),
+      routes: [
+        ...this.spill.host.routes.map((route) => this.#counted(route)),
+        ...this.spill.routes,
+      ],
       streamRoutes: this.spill.host.streamRoutes.map((route) => this.#stallable(route)),
       graceMs: 0,
     });
@@ -169,6 +172,11 @@ export class SpillNode {
   /** From now on, streams of this kind get no response, or no message after it. */
   stall(kind: StreamKind, from: "opening" | "replies"): void {
     this.#stall = { kind, from };
+  }
+
+  /** Serves new streams again. Those that `stall` has suspended stay so. */
+  resume(): void {
+    this.#stall = null;
   }
 
   /** Ends the node's connections without a message to other nodes, like a crash. */

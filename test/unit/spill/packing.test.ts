@@ -87,6 +87,7 @@ test("compressed data is freed once it is acknowledged, but not while a failed t
         return { tier: "remoteMemory", host: "127.0.0.1:1", id: 1, layout };
       },
       async fetch() {},
+      forget() {},
       free() {},
     };
     const { packed: how } = await new CompressedSegments(inner).put(sealedOf(text(3 * MB)), never);

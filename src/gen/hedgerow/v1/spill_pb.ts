@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/spill.proto.
  */
 export const file_hedgerow_v1_spill: GenFile = /*@__PURE__*/
-  fileDesc("ChdoZWRnZXJvdy92MS9zcGlsbC5wcm90bxILaGVkZ2Vyb3cudjEiQQoKU3BpbGxPd25lchIPCgdhZGRyZXNzGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgEEg0KBXN0b3JlGAMgASgEIhwKC1Jvb21SZXF1ZXN0Eg0KBWFza2VyGAEgASgJIlAKDFJvb21SZXNwb25zZRIOCgZtZW1vcnkYASABKAQSDAoEZGlzaxgCIAEoBBITCgtpbmNhcm5hdGlvbhgDIAEoBBINCgVzdGFtcBgEIAEoBCI8ChFSZW5ld1NwaWxsUmVxdWVzdBInCgZvd25lcnMYASADKAsyFy5oZWRnZXJvdy52MS5TcGlsbE93bmVyIj4KElJlbmV3U3BpbGxSZXNwb25zZRIoCgd1bmtub3duGAEgAygLMhcuaGVkZ2Vyb3cudjEuU3BpbGxPd25lciI6ChBGcmVlU3BpbGxSZXF1ZXN0EiYKBW93bmVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuU3BpbGxPd25lciITChFGcmVlU3BpbGxSZXNwb25zZSJ7CgtLZWVwU2VnbWVudBImCgVvd25lchgBIAEoCzIXLmhlZGdlcm93LnYxLlNwaWxsT3duZXISDwoHc2VnbWVudBgCIAEoDRINCgVieXRlcxgDIAEoBBIRCglpbl9tZW1vcnkYBCABKAgSEQoJZXhwaXJ5X21zGAUgASgNIkcKDEZldGNoU2VnbWVudBImCgVvd25lchgBIAEoCzIXLmhlZGdlcm93LnYxLlNwaWxsT3duZXISDwoHc2VnbWVudBgCIAEoDTLmAQoMU3BpbGxTZXJ2aWNlEjsKBFJvb20SGC5oZWRnZXJvdy52MS5Sb29tUmVxdWVzdBoZLmhlZGdlcm93LnYxLlJvb21SZXNwb25zZRJNCgpSZW5ld1NwaWxsEh4uaGVkZ2Vyb3cudjEuUmVuZXdTcGlsbFJlcXVlc3QaHy5oZWRnZXJvdy52MS5SZW5ld1NwaWxsUmVzcG9uc2USSgoJRnJlZVNwaWxsEh0uaGVkZ2Vyb3cudjEuRnJlZVNwaWxsUmVxdWVzdBoeLmhlZGdlcm93LnYxLkZyZWVTcGlsbFJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChdoZWRnZXJvdy92MS9zcGlsbC5wcm90bxILaGVkZ2Vyb3cudjEiQQoKU3BpbGxPd25lchIPCgdhZGRyZXNzGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgEEg0KBXN0b3JlGAMgASgEIhwKC1Jvb21SZXF1ZXN0Eg0KBWFza2VyGAEgASgJIlAKDFJvb21SZXNwb25zZRIOCgZtZW1vcnkYASABKAQSDAoEZGlzaxgCIAEoBBITCgtpbmNhcm5hdGlvbhgDIAEoBBINCgVzdGFtcBgEIAEoBCI8ChFSZW5ld1NwaWxsUmVxdWVzdBInCgZvd25lcnMYASADKAsyFy5oZWRnZXJvdy52MS5TcGlsbE93bmVyIj4KElJlbmV3U3BpbGxSZXNwb25zZRIoCgd1bmtub3duGAEgAygLMhcuaGVkZ2Vyb3cudjEuU3BpbGxPd25lciI6ChBGcmVlU3BpbGxSZXF1ZXN0EiYKBW93bmVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuU3BpbGxPd25lciITChFGcmVlU3BpbGxSZXNwb25zZSIgChBNb3ZlU3BpbGxSZXF1ZXN0EgwKBGhvc3QYASABKAkiNwoRTW92ZVNwaWxsUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBIRCglpc19tb3ZpbmcYAiABKAgiewoLS2VlcFNlZ21lbnQSJgoFb3duZXIYASABKAsyFy5oZWRnZXJvdy52MS5TcGlsbE93bmVyEg8KB3NlZ21lbnQYAiABKA0SDQoFYnl0ZXMYAyABKAQSEQoJaW5fbWVtb3J5GAQgASgIEhEKCWV4cGlyeV9tcxgFIAEoDSJHCgxGZXRjaFNlZ21lbnQSJgoFb3duZXIYASABKAsyFy5oZWRnZXJvdy52MS5TcGlsbE93bmVyEg8KB3NlZ21lbnQYAiABKA0ysgIKDFNwaWxsU2VydmljZRI7CgRSb29tEhguaGVkZ2Vyb3cudjEuUm9vbVJlcXVlc3QaGS5oZWRnZXJvdy52MS5Sb29tUmVzcG9uc2USTQoKUmVuZXdTcGlsbBIeLmhlZGdlcm93LnYxLlJlbmV3U3BpbGxSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuUmVuZXdTcGlsbFJlc3BvbnNlEkoKCUZyZWVTcGlsbBIdLmhlZGdlcm93LnYxLkZyZWVTcGlsbFJlcXVlc3QaHi5oZWRnZXJvdy52MS5GcmVlU3BpbGxSZXNwb25zZRJKCglNb3ZlU3BpbGwSHS5oZWRnZXJvdy52MS5Nb3ZlU3BpbGxSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuTW92ZVNwaWxsUmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * A spill store, as other nodes identify it.
@@ -180,6 +180,51 @@ export const FreeSpillResponseSchema: GenMessage<FreeSpillResponse> = /*@__PURE_
   messageDesc(file_hedgerow_v1_spill, 6);
 
 /**
+ * @generated from message hedgerow.v1.MoveSpillRequest
+ */
+export type MoveSpillRequest = Message<"hedgerow.v1.MoveSpillRequest"> & {
+  /**
+   * Address of the node that stops. It takes no more segments.
+   *
+   * @generated from field: string host = 1;
+   */
+  host: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.MoveSpillRequest.
+ * Use `create(MoveSpillRequestSchema)` to create a new message.
+ */
+export const MoveSpillRequestSchema: GenMessage<MoveSpillRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_spill, 7);
+
+/**
+ * @generated from message hedgerow.v1.MoveSpillResponse
+ */
+export type MoveSpillResponse = Message<"hedgerow.v1.MoveSpillResponse"> & {
+  /**
+   * Number of records that are still on that node.
+   *
+   * @generated from field: uint64 records = 1;
+   */
+  records: bigint;
+
+  /**
+   * Whether the attempt continues. If not, the next call starts another.
+   *
+   * @generated from field: bool is_moving = 2;
+   */
+  isMoving: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.MoveSpillResponse.
+ * Use `create(MoveSpillResponseSchema)` to create a new message.
+ */
+export const MoveSpillResponseSchema: GenMessage<MoveSpillResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_spill, 8);
+
+/**
  * Opens a stream that sends a segment to another node. When that node has stored the segment, it responds with one
  * RoomResponse.
  *
@@ -225,7 +270,7 @@ export type KeepSegment = Message<"hedgerow.v1.KeepSegment"> & {
  * Use `create(KeepSegmentSchema)` to create a new message.
  */
 export const KeepSegmentSchema: GenMessage<KeepSegment> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_spill, 7);
+  messageDesc(file_hedgerow_v1_spill, 9);
 
 /**
  * Opens a stream that returns the bytes of a segment.
@@ -251,7 +296,7 @@ export type FetchSegment = Message<"hedgerow.v1.FetchSegment"> & {
  * Use `create(FetchSegmentSchema)` to create a new message.
  */
 export const FetchSegmentSchema: GenMessage<FetchSegment> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_spill, 8);
+  messageDesc(file_hedgerow_v1_spill, 10);
 
 /**
  * @generated from service hedgerow.v1.SpillService
@@ -286,6 +331,17 @@ export const SpillService: GenService<{
     methodKind: "unary";
     input: typeof FreeSpillRequestSchema;
     output: typeof FreeSpillResponseSchema;
+  },
+  /**
+   * Asks the called node to move its segments away from the caller, which stops. Responds when an attempt has ended, or
+   * after a second. Since 0.8.0.
+   *
+   * @generated from rpc hedgerow.v1.SpillService.MoveSpill
+   */
+  moveSpill: {
+    methodKind: "unary";
+    input: typeof MoveSpillRequestSchema;
+    output: typeof MoveSpillResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_spill, 0);

@@ -127,7 +127,9 @@ func (t methodTable[T]) dispatch(ctx context.Context, state *T, data []byte, ste
 		return nil, Reject(unknownMethodCode, fmt.Sprintf("%.100q has no method %.100q: call one of %s", step.Key, name, names))
 	}
 	if len(args) != method.args {
-		return nil, Reject(invalidCallCode, fmt.Sprintf("the call of %q has the wrong number of arguments: give %d, not %d", name, method.args, len(args)))
+		if args, err = method.fitArguments(args, step); err != nil {
+			return nil, err
+		}
 	}
 	reply, err := method.run(ctx, state, step, args)
 	return []byte(reply), err

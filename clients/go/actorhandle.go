@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"log/slog"
 )
 
 // AnyClient is a [*Client] or an [*AttachedNode], such as [Step.Node].
@@ -53,6 +54,7 @@ func (h ActorHandle[T]) Send(ctx context.Context, call []byte) (reply []byte, er
 
 // State reads the stored state, and needs no owner. An absent or deleted key has the initial state. The error is
 // [ErrNoHandler] for a state of a later version, and [ErrHandlerFailed] for one that does not fit T or whose migration fails.
+// A stored field that T lacks is logged once.
 func (h ActorHandle[T]) State(ctx context.Context) (none T, _ error) {
 	states, failure := h.stateType()
 	if failure != nil {
@@ -110,6 +112,13 @@ func (h ActorHandle[T]) follow(ctx context.Context, yield func(T) bool) error {
 	}
 }
 
+func (h ActorHandle[T]) logger() *slog.Logger {
+	if h.client == nil {
+		return slog.Default()
+	}
+	return h.client.logger
+}
+
 // check fails for a handle that can reach no actor.
 func (h ActorHandle[T]) check() *Error {
 	if h.client == nil {
@@ -144,5 +153,6 @@ func (h ActorHandle[T]) decode(states *stateType[T], entry Entry) (state T, err 
 	if failure != nil {
 		return state, failure
 	}
+	callerWarnings(h).warn(unreadFieldWarning, h.actor.Prefix, h.key, loaded.Undeclared()...)
 	return *loaded.State, nil
 }

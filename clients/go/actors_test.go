@@ -73,6 +73,18 @@ func TestActorsAtANode(t *testing.T) {
 		must(cluster.Put(ctx, "accounts/odd", `{"balance":"much"}`))
 		expectError(t, firstError(BankAccounts.At(cluster, "odd").Watch(ctx)), hedgerow.ErrHandlerFailed, `"balance"`)
 	})
+	t.Run("a read or watch warns once of a stored field that its type lacks", func(t *testing.T) {
+		logged := &logRecorder{}
+		config := logged.config()
+		config.Addresses, config.Token, config.Timeout = urls, token, patience
+		reader := must(hedgerow.Connect(config))
+		defer reader.Close()
+		untagged := hedgerow.Actor[struct{ Balance int }]{Prefix: newName() + "/"}.At(reader, "1")
+		must(cluster.Put(ctx, untagged.Key(), `{"balance":5}`))
+		expect(t, []any{must(untagged.State(ctx)), must(untagged.State(ctx)), logged.count("field=balance")}, "[{0} {0} 1]")
+		must(cluster.Put(ctx, untagged.Key(), `{"balance":5,"limit":1}`))
+		expect(t, []any{must(watchOf(t, untagged.Watch(ctx))()), logged.count("field=balance"), logged.count("field=limit")}, "[{0} 1 1]")
+	})
 	t.Run("a watch starts again after expired", func(t *testing.T) {
 		// A node expires the watch of a state only after a failover, so a proxy sends that error.
 		proxy := newNodeProxy(t, urls[0])

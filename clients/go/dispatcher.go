@@ -184,7 +184,9 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		err = newError(ErrTooLarge, nil, "the reply has %d bytes: return at most %d", len(reply), limit)
 	}
 	result := handlerResult(delivery, reply, change, err)
-	if err != nil && result.Rejection == nil && !isInterruption(ctx, err) {
+	if result.Rejection != nil {
+		warnOfJoinedError(d.process.logger, delivery.Key, result.Rejection.Code, err)
+	} else if err != nil && !isInterruption(ctx, err) {
 		d.logFailure(delivery, err)
 	}
 	return result

@@ -1,53 +1,102 @@
 package hedgerow
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 
 	"hedgerow/internal/statejson"
 )
 
-// Maximum fields of one prefix that get one kind of warning. Stored names may be data, so their number has no other limit.
+// Maximum fields of one subject that get one kind of warning. Names may be data, so their number has no other limit.
 const maxWarnedFields = 100
 
 const (
 	lostFieldWarning    = "a step has dropped a stored field that the state's type lacks: add the field to the type"
+	roundedFieldWarning = "a step has changed a list, and a stored null or long number in it is now as the state's type holds it: use a pointer, or a wider type"
 	unknownFieldWarning = "a stored state has a field that its type lacks: if you have renamed or removed it, declare Version and Migrate"
+	unreadFieldWarning  = "a read or watch has skipped a stored field that the state's type lacks: add the field to the type, with exactly this name"
+
+	absentArgumentWarning  = "a call lacks an argument, so the method gets nil: update the caller"
+	surplusArgumentWarning = "a call has a null argument that the method lacks, so it is dropped: update this service"
 )
 
-// fieldWarnings logs each warning about the states of one prefix once for each field.
+// fieldWarnings logs each warning once for each subject and field.
 type fieldWarnings struct {
 	logger *slog.Logger
-
-	mu sync.Mutex
-	// The fields that have had a warning, by its text.
-	warned map[string][]string
+	warned *warnedFields
 }
 
-func (w *fieldWarnings) warn(warning, key string, fields ...string) {
+// warnedFields has the fields that have had a warning.
+type warnedFields struct {
+	mu     sync.Mutex
+	fields map[warningTopic][]string
+}
+
+// warningTopic is a warning's text, and the prefix, argument or result that it is about.
+type warningTopic struct{ warning, subject string }
+
+// warnedInProcess serves the warnings that belong to no prefix's handlers, such as those of callers.
+var warnedInProcess warnedFields
+
+// callerWarnings returns the warnings of a method's caller. An offline actor has the default logger.
+func callerWarnings(callee any) fieldWarnings {
+	if handle, ok := callee.(interface{ logger() *slog.Logger }); ok {
+		return fieldWarnings{handle.logger(), &warnedInProcess}
+	}
+	return fieldWarnings{slog.Default(), &warnedInProcess}
+}
+
+// warn logs warnings about the states of a prefix, which may be empty if w serves only one.
+func (w fieldWarnings) warn(warning, prefix, key string, fields ...string) {
 	for _, field := range fields {
-		if w.isFirst(warning, field) {
+		if w.warned.isFirst(warningTopic{warning, prefix}, field) {
 			w.logger.Warn(warning, "key", key, "field", field)
 		}
 	}
 }
 
-func (w *fieldWarnings) warnOfAlterations(key string, alterations []statejson.Alteration) {
+func (w fieldWarnings) warnOfAlterations(key string, alterations []statejson.Alteration) {
 	for _, each := range alterations {
-		w.warn(each.Warning, key, each.Path)
+		w.warn(each.Warning, "", key, each.Path)
 	}
 }
 
-func (w *fieldWarnings) isFirst(warning, field string) bool {
+// callPart is an argument or the result of a call.
+type callPart struct {
+	key, method string
+	// From 1. 0 is the result.
+	argument int
+	// The name of the state's type, if the warnings serve several actors.
+	actor string
+}
+
+func (w fieldWarnings) warnOfCall(part callPart, alterations ...statejson.Alteration) {
+	for _, each := range alterations {
+		value := "result"
+		if part.argument > 0 {
+			value = fmt.Sprint("argument ", part.argument)
+		}
+		if w.warned.isFirst(warningTopic{each.Warning, part.actor + "\n" + part.method + "\n" + value}, each.Path) {
+			w.logger.Warn(each.Warning, "key", part.key, "method", part.method, "value", value, "field", each.Path)
+		}
+	}
+}
+
+func (w *warnedFields) isFirst(topic warningTopic, field string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.warned[warning]) == maxWarnedFields || slices.Contains(w.warned[warning], field) {
+	if len(w.fields[topic]) == maxWarnedFields || slices.Contains(w.fields[topic], field) {
 		return false
 	}
-	if warning == unknownFieldWarning && slices.Contains(w.warned[lostFieldWarning], field) {
+	if topic.warning == unknownFieldWarning && slices.Contains(w.fields[warningTopic{lostFieldWarning, topic.subject}], field) {
 		return false // that warning has said more
 	}
-	w.warned[warning] = append(w.warned[warning], field)
+	if w.fields == nil {
+		w.fields = map[warningTopic][]string{}
+	}
+	w.fields[topic] = append(w.fields[topic], strings.Clone(field)) // the name may be a part of a large message
 	return true
 }

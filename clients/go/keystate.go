@@ -36,7 +36,7 @@ type AnyKeyState interface {
 //
 // T is a struct or a map, which encoding/json converts to an object of at most 64 KiB. Each step decodes it afresh.
 //
-//   - Stored fields that T lacks are kept, and logged once unless there is a Version. An object that the step moves, and an
+//   - Stored fields that T lacks are kept, and logged once. An object that the step moves, and an
 //     element of a list that it changes, lose them. That loss is logged.
 //   - A time.Time keeps its instant and offset, but not a zone such as Europe/Berlin. That loss is logged too, as
 //     are a pointer to nil, which comes back nil, and two keys of a map that have the same JSON.
@@ -49,6 +49,7 @@ type AnyKeyState interface {
 type KeyState[T any] struct {
 	// The state of a key that has none. A struct also gives its values to the top-level fields that a stored state lacks.
 	// So a field that is set here is always stored, even with "omitempty". Make the maps that a handler writes to.
+	// Give only constants: an id or time made here is shared by all keys, and differs between processes.
 	Initial T
 	// Handles a message of [Client.SendToOwner], and returns the reply. Return [Reject] to refuse the message. The context is
 	// that of a [Handler]. Required.
@@ -101,7 +102,7 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 	if failure != nil {
 		return nil, failure
 	}
-	warnings := &fieldWarnings{logger: logger, warned: map[string][]string{}}
+	warnings := fieldWarnings{logger, &warnedFields{}}
 	warnings.warnOfAlterations(what+".Initial", states.codec.Alterations(&k.Initial))
 	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, logger: logger, warnings: warnings}
 	return &stateHandler{

@@ -1,9 +1,12 @@
 package hedgerow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 
 	"hedgerow/internal/statejson"
 )
@@ -28,6 +31,8 @@ type Methods[T any] []MethodHandler[T]
 type MethodHandler[T any] struct {
 	name string
 	args int
+	// Number of arguments without the pointers at the end, which a call may lack.
+	requiredArgs int
 	// Continues a sentence about the method, if it cannot be served.
 	problem error
 	// Takes exactly args arguments, and returns the JSON of the result.
@@ -35,12 +40,18 @@ type MethodHandler[T any] struct {
 }
 
 // valueType is a statejson.Value of any type.
-type valueType interface{ Problem() error }
+type valueType interface {
+	Problem() error
+	Type() reflect.Type
+}
 
 // newMethodHandler checks the types of a method. invoke decodes the arguments, and calls the user's function.
 func newMethodHandler[T, R any](name string, isNil bool, invoke func(*T, context.Context, *Step, []statejson.Raw) (R, error), args ...valueType) MethodHandler[T] {
 	h, result := MethodHandler[T]{name: name, args: len(args)}, statejson.ValueOf[R]()
 	for i, each := range args {
+		if each.Type().Kind() != reflect.Pointer {
+			h.requiredArgs = i + 1
+		}
 		if err := each.Problem(); err != nil && h.problem == nil {
 			h.problem = fmt.Errorf("cannot take argument %d, which %v", i+1, err)
 		}
@@ -60,35 +71,71 @@ func newMethodHandler[T, R any](name string, isNil bool, invoke func(*T, context
 		if err != nil {
 			return "", fmt.Errorf("the result of %q %v", name, err)
 		}
+		step.warnings.warnOfCall(callPart{key: step.Key, method: name}, result.Alterations(value)...)
 		return reply, nil
 	}
 	return h
+}
+
+// fitArguments lets a method gain a pointer as its last parameter in a rollout. An absent pointer is nil, and a surplus
+// null is dropped. Any other surplus argument may be a condition, so the call is refused.
+func (h MethodHandler[T]) fitArguments(args []statejson.Raw, step *Step) ([]statejson.Raw, error) {
+	shared := min(len(args), h.args)
+	if shared < h.requiredArgs || slices.ContainsFunc(args[shared:], func(each statejson.Raw) bool { return !each.IsNull() }) {
+		return nil, Reject(invalidCallCode, fmt.Sprintf("the call of %q has the wrong number of arguments: give %d, not %d", h.name, h.args, len(args)))
+	}
+	warning := absentArgumentWarning
+	if len(args) > h.args {
+		warning = surplusArgumentWarning
+	}
+	step.warnings.warnOfCall(callPart{key: step.Key, method: h.name, argument: shared + 1}, statejson.Alteration{Warning: warning})
+	for args = args[:shared]; len(args) < h.args; {
+		args = append(args, statejson.Null())
+	}
+	return args, nil
 }
 
 // callDecoder converts the arguments of one call. err is the rejection for the first one that does not fit.
 type callDecoder struct {
 	method string
 	args   []statejson.Raw
+	step   *Step
 	err    error
 }
 
 func decodeArgument[A any](d *callDecoder, i int, converter *statejson.Value[A]) A {
-	value, err := converter.Decode(d.args[i])
+	value, alterations, err := converter.Decode(d.args[i], statejson.Argument)
 	if err != nil && d.err == nil {
-		d.err = Reject(invalidCallCode, fmt.Sprintf("argument %d of %q %v: give a value of the type %v", i+1, d.method, err, converter.Type()))
+		fix := cmp.Or(err.Fix, fmt.Sprint("give a value of the type ", converter.Type()))
+		d.err = Reject(invalidCallCode, fmt.Sprintf("argument %d of %q %s: %s", i+1, d.method, err.Problem, fix))
+	}
+	if len(alterations) > 0 {
+		d.step.warnings.warnOfCall(callPart{key: d.step.Key, method: d.method, argument: i + 1}, alterations...)
 	}
 	return value
 }
 
 // argument is the JSON of a caller's argument, or the reason why it has none.
 type argument struct {
-	text string
-	err  error
+	text        string
+	alterations []statejson.Alteration
+	err         error
 }
 
 func encodeArgument[A any](value A) argument {
-	text, err := statejson.ValueOf[A]().Encode(value)
-	return argument{text, err}
+	converter := statejson.ValueOf[A]()
+	text, err := converter.Encode(value)
+	if err != nil {
+		return argument{err: err}
+	}
+	return argument{text: text, alterations: converter.Alterations(value)}
+}
+
+// warnCaller logs the alterations of an argument, or with 0 of the result.
+func warnCaller[T any](actor Callee[T], method string, argument int, alterations []statejson.Alteration) {
+	if len(alterations) > 0 {
+		callerWarnings(actor).warnOfCall(callPart{actor.Key(), method, argument, reflect.TypeFor[T]().String()}, alterations...)
+	}
 }
 
 // noResult is the result of an action. Its JSON is null.
@@ -104,6 +151,7 @@ func callAction[T any](ctx context.Context, actor Callee[T], method string, args
 		if texts[i] = each.text; each.err != nil {
 			return nil, usageError("argument %d of %q %v", i+1, method, each.err)
 		}
+		warnCaller(actor, method, i+1, each.alterations)
 	}
 	reply, err := actor.Send(ctx, statejson.EncodeCall(method, texts))
 	if err != nil {
@@ -127,13 +175,15 @@ func callMethod[R, T any](ctx context.Context, actor Callee[T], method string, a
 	if err != nil {
 		return result, err
 	}
+	const problem = "the step of %q was stored, but the reply of %q %v: declare the result as the owner does"
 	raw, err := statejson.ParseReply(reply)
-	if err == nil {
-		result, err = converter.Decode(raw)
-	}
 	if err != nil {
-		const problem = "the step of %q was stored, but the reply of %q %v: declare the result as the owner does"
 		return result, newError(ErrOutcomeUnknown, nil, problem, actor.Key(), method, err)
 	}
+	result, alterations, misfit := converter.Decode(raw, statejson.Result)
+	if misfit != nil {
+		return result, newError(ErrOutcomeUnknown, nil, problem, actor.Key(), method, misfit.Problem)
+	}
+	warnCaller(actor, method, 0, alterations)
 	return result, nil
 }

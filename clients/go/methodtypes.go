@@ -31,8 +31,18 @@ func (m Method0[T, R]) Handle(f func(*T, context.Context, *Step) (R, error)) Met
 //
 //	total, err := Add.Call(ctx, Counters.At(cluster, "7"), 5)
 //
-// Arguments and results convert like the fields of a [KeyState]. But null fits only a type that can be nil, and an
-// argument or result that is a nil slice or map travels as an empty one.
+// Arguments and results convert like the fields of a [KeyState], with these differences at any depth:
+//
+//   - Names ignore case, as in encoding/json. A field that the type lacks is dropped, and logged once. But an argument is
+//     refused if such a field equals a missing one but for case, "_" and "-", as gift_wrap does for GiftWrap.
+//   - null fits only a type that can be nil, and a list only an array of its length.
+//   - A number that loses digits, as in a float32, is logged once.
+//   - A type with its own UnmarshalJSON gets its JSON as it is.
+//
+// An argument or result that is a nil slice or map travels as an empty one. Inside a value it is null.
+//
+// To add a parameter in a rollout, make it a pointer, and the last one. It is nil in the calls of old code, and an old
+// owner refuses only the calls in which it is not nil.
 type Method1[T, A, R any] string
 
 // Call runs the method as one step of the actor, at most once, and returns the result after the step's commit. In a
@@ -56,7 +66,7 @@ func (m Method1[T, A, R]) Call(ctx context.Context, actor Callee[T], a A) (R, er
 func (m Method1[T, A, R]) Handle(f func(*T, context.Context, *Step, A) (R, error)) MethodHandler[T] {
 	toA := statejson.ValueOf[A]()
 	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
-		call := callDecoder{method: string(m), args: args}
+		call := callDecoder{method: string(m), args: args, step: step}
 		a := decodeArgument(&call, 0, toA)
 		if call.err != nil {
 			return none, call.err
@@ -79,7 +89,7 @@ func (m Method2[T, A, B, R]) Call(ctx context.Context, actor Callee[T], a A, b B
 func (m Method2[T, A, B, R]) Handle(f func(*T, context.Context, *Step, A, B) (R, error)) MethodHandler[T] {
 	toA, toB := statejson.ValueOf[A](), statejson.ValueOf[B]()
 	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
-		call := callDecoder{method: string(m), args: args}
+		call := callDecoder{method: string(m), args: args, step: step}
 		a, b := decodeArgument(&call, 0, toA), decodeArgument(&call, 1, toB)
 		if call.err != nil {
 			return none, call.err
@@ -100,7 +110,7 @@ func (m Method3[T, A, B, C, R]) Call(ctx context.Context, actor Callee[T], a A, 
 func (m Method3[T, A, B, C, R]) Handle(f func(*T, context.Context, *Step, A, B, C) (R, error)) MethodHandler[T] {
 	toA, toB, toC := statejson.ValueOf[A](), statejson.ValueOf[B](), statejson.ValueOf[C]()
 	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
-		call := callDecoder{method: string(m), args: args}
+		call := callDecoder{method: string(m), args: args, step: step}
 		a, b, c := decodeArgument(&call, 0, toA), decodeArgument(&call, 1, toB), decodeArgument(&call, 2, toC)
 		if call.err != nil {
 			return none, call.err
@@ -121,7 +131,7 @@ func (m Method4[T, A, B, C, D, R]) Call(ctx context.Context, actor Callee[T], a 
 func (m Method4[T, A, B, C, D, R]) Handle(f func(*T, context.Context, *Step, A, B, C, D) (R, error)) MethodHandler[T] {
 	toA, toB, toC, toD := statejson.ValueOf[A](), statejson.ValueOf[B](), statejson.ValueOf[C](), statejson.ValueOf[D]()
 	return newMethodHandler(string(m), f == nil, func(state *T, ctx context.Context, step *Step, args []statejson.Raw) (none R, _ error) {
-		call := callDecoder{method: string(m), args: args}
+		call := callDecoder{method: string(m), args: args, step: step}
 		a, b, c, d := decodeArgument(&call, 0, toA), decodeArgument(&call, 1, toB), decodeArgument(&call, 2, toC), decodeArgument(&call, 3, toD)
 		if call.err != nil {
 			return none, call.err

@@ -139,7 +139,7 @@ func TestArgumentsAndResultsConvertAsStatesDo(t *testing.T) {
 		{echoOf[json.RawMessage](t, "null"), "null"},
 		{echoOf[any](t, `{"a":[9007199254740993,null]}`), `{"a":[9007199254740993,null]}`},
 		{echoOf[string](t, `"<\u00e9\n>"`), `"<é\n>"`},
-		{echoOf[struct{ Row int }](t, `{"row":1,"later":null}`), `{"Row":0}`},
+		{echoOf[struct{ Row int }](t, `{"row":1,"later":null}`), `{"Row":1}`},
 		{echoOf[time.Time](t, `"2027-01-01T10:00:00.250000+00:00"`), `"2027-01-01T10:00:00.25Z"`},
 		{echoOf[[]int](t, "null") + echoOf[map[string]int](t, "null") + echoOf[[]byte](t, "null"), `[]{}""`},
 	} {

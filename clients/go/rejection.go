@@ -3,6 +3,8 @@ package hedgerow
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 
 	pb "hedgerow/hedgerowv1"
@@ -23,7 +25,8 @@ type Rejection struct {
 	Text string
 }
 
-// Reject returns the error with which OnKey, OnSend or [KeyState.OnMessage] refuses a message. The handler may wrap it.
+// Reject returns the error with which OnKey, OnSend or [KeyState.OnMessage] refuses a message. The handler may wrap it,
+// or join it with other errors, which the sender does not get: the first of those for each code is logged.
 // The sender gets [ErrRejected], with the code and the text in [Error.Rejection]. No log or alert counts a failure.
 //
 // The code has 1 to 64 letters, digits, "_", "-" and ".". For another one the result is [ErrInvalidArgument], so the
@@ -52,6 +55,28 @@ type ownRejection struct{ forSender *Error }
 func (r ownRejection) Error() string { return r.forSender.Message }
 
 func (r ownRejection) Unwrap() error { return r.forSender }
+
+const joinedErrorWarning = "a handler has joined a rejection with another error, which its sender does not get: return only that error if the handler has failed"
+
+// warnOfJoinedError takes a handler's error that counts as a rejection with this code. A failed cleanup must not vanish.
+func warnOfJoinedError(logger *slog.Logger, key, code string, err error) {
+	if hasOtherError(err) && warnedInProcess.isFirst(warningTopic{warning: joinedErrorWarning}, code) {
+		logger.Warn(joinedErrorWarning, "key", key, "error", err)
+	}
+}
+
+// hasOtherError reports whether some branch of an error does not end in a rejection.
+func hasOtherError(err error) bool {
+	switch err := err.(type) {
+	case ownRejection:
+		return false
+	case interface{ Unwrap() error }:
+		return hasOtherError(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(err.Unwrap(), hasOtherError)
+	}
+	return true
+}
 
 // rejectionResult returns nil, unless a handler's error rejects a message whose sender can be refused.
 func rejectionResult(delivery *pb.Delivery, err error) *pb.DeliveryResult {

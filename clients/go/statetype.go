@@ -12,8 +12,8 @@ const maxStateVersion = 999_999_999
 // MigrateFunc returns a state of the version from as one of the current version. It may change and return its argument:
 //
 //	func migrate(show map[string]any, from int) (map[string]any, error) {
-//		if from < 2 {
-//			show["takings"] = show["revenue"]
+//		if revenue, found := show["revenue"]; from < 2 && found {
+//			show["takings"] = revenue
 //			delete(show, "revenue")
 //		}
 //		return show, nil
@@ -21,6 +21,9 @@ const maxStateVersion = 999_999_999
 //
 // It must be pure: each step, read and watch calls it, until a step changes the state. A number is a float64, or a
 // json.Number if it is an integer from 2^53 on, or if a float64 would round it. An error or a panic fails the step.
+//
+// Old code cannot read a migrated state. To go back from version 2, deploy the old code as version 3, with a Migrate that
+// undoes the change.
 type MigrateFunc func(state map[string]any, from int) (map[string]any, error)
 
 // stateType reads the stored states of one prefix, in any version up to its own.
@@ -67,10 +70,19 @@ func (s *stateType[T]) load(key string, stored *string, reader string) (loaded s
 		return loaded, nil
 	}
 	if newer := (*statejson.NewerError)(nil); errors.As(err, &newer) {
-		const problem = "the state of %q has version %d, but %s has version %d: roll out the service of version %[2]d"
-		return loaded, newError(ErrNoHandler, nil, problem, key, newer.Stored, reader, newer.Current)
+		return loaded, newError(ErrNoHandler, nil, "the state of %q %s", key, newer.Problem(reader))
 	}
 	return loaded, newError(ErrHandlerFailed, nil, "the stored state of %q %v", key, err)
+}
+
+// findVaryingDefaults loads a state again if the user's code may have added a value that differs each time, such as a
+// random id. It reports whether there is one, which then counts as a change. A change stores all results of Migrate anyway.
+func (s *stateType[T]) findVaryingDefaults(loaded *statejson.Loaded[T], stored *string, isChanged bool) bool {
+	if !loaded.MayVary() && (isChanged || stored == nil || !s.versions.Migrates(*stored)) {
+		return false
+	}
+	second, failure := s.load("", stored, "")
+	return failure == nil && loaded.CompareWith(second) // the next step reports a failure
 }
 
 // checkStateSize returns an error that continues a sentence about the state.

@@ -72,7 +72,8 @@ func TestFailedMigrationStoresNothing(t *testing.T) {
 
 func TestHandlerWithoutAVersionGetsNoNewerState(t *testing.T) {
 	key := hedgerowtest.NewOfflineKey(t, games, hedgerowtest.State(json.RawMessage(`{"__hedgerow_version":2,"player":"x"}`)))
-	const want = `the state of "offline" has version 2, but its owner's handler has version 1: roll out the service of version 2`
+	const want = `the state of "offline" has version 2, but its owner's handler has version 1: ` +
+		"roll out the service of version 2, or to go back, the old code as version 3 with a migrate that undoes the change"
 	expectError(t, errOf(key.Send([]byte("x"))), hedgerow.ErrHandlerFailed, want)
 }
 

@@ -2,7 +2,6 @@ package hedgerow
 
 import (
 	"cmp"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -29,7 +28,8 @@ type Step struct {
 	// W3C trace context. Empty if the message is not traced.
 	Traceparent, Tracestate string
 
-	logger *slog.Logger
+	// The warnings of the step's prefix, and its logger.
+	warnings fieldWarnings
 	// Names the step's handlers in an error, if they have no OnAlarm. Otherwise it is empty.
 	lacksOnAlarm string
 
@@ -125,7 +125,7 @@ func (s *Step) record(method string, apply func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hasEnded {
-		s.logger.Error(method+" has no effect, since the step has ended: call it before the handler returns", "key", s.Key)
+		s.warnings.logger.Error(method+" has no effect, since the step has ended: call it before the handler returns", "key", s.Key)
 		return
 	}
 	apply()

@@ -18,7 +18,7 @@ type stepRunner[T any] struct {
 	noun     string
 	states   *stateType[T]
 	logger   *slog.Logger
-	warnings *fieldWarnings
+	warnings fieldWarnings
 }
 
 // run decodes the state, calls the handler, and returns what the node must commit. A panic is an error: the step has
@@ -33,11 +33,11 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	if failure != nil {
 		return nil, nil, errors.New(failure.Message)
 	}
-	defer r.warnings.warn(unknownFieldWarning, delivery.Key, loaded.Undeclared()...) // after the warning of a loss
+	defer r.warnings.warn(unknownFieldWarning, "", delivery.Key, loaded.Undeclared()...) // after the warning of a loss
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
 	}
-	if change.State, err = r.changedState(delivery, loaded); err != nil {
+	if change.State, err = r.changedState(delivery, loaded, change.AlarmInMs != nil); err != nil {
 		return nil, nil, fmt.Errorf("the new state of %q %v", delivery.Key, err)
 	}
 	if change.State == nil && delivery.Step.State == nil && change.AlarmInMs != nil {
@@ -51,7 +51,7 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, node *AttachedNode, state *T) (reply []byte, _ *pb.StepChange, err error) {
 	step := &Step{
 		Key: delivery.Key, Attempt: int(delivery.Attempt), Node: node, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
-		Time: startOf(delivery.Step), logger: r.logger,
+		Time: startOf(delivery.Step), warnings: r.warnings,
 	}
 	if r.handlers.OnAlarm == nil {
 		step.lacksOnAlarm = r.noun
@@ -77,9 +77,15 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 	return reply, change, nil
 }
 
-// changedState returns nil if the step has not changed the state.
-func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T]) (*string, error) {
+// changedState returns nil if the step has not changed the state, and the next step would see the same one.
+func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T], setsAlarm bool) (*string, error) {
 	change, err := loaded.Change()
+	// An absent key stays absent, unless the step changes it or sets its alarm.
+	if stored := delivery.Step.State; err == nil && (stored != nil || change != nil || setsAlarm) {
+		if r.states.findVaryingDefaults(&loaded, stored, change != nil) {
+			change, err = loaded.Change()
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +98,8 @@ func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loa
 	if err := checkStateSize(change.Text); err != nil {
 		return nil, err
 	}
-	r.warnings.warn(lostFieldWarning, delivery.Key, change.Lost...)
+	r.warnings.warn(lostFieldWarning, "", delivery.Key, change.Lost...)
+	r.warnings.warn(roundedFieldWarning, "", delivery.Key, change.Rounded...)
 	return &change.Text, nil
 }
 
@@ -111,6 +118,10 @@ func prepareOffline(handlers any) (offline.Run, error) {
 	}
 	return func(ctx context.Context, delivery *pb.Delivery) *pb.DeliveryResult {
 		reply, change, err := handler.run(ctx, delivery, nil)
-		return handlerResult(delivery, reply, change, usableError(err))
+		result := handlerResult(delivery, reply, change, usableError(err))
+		if result.Rejection != nil {
+			warnOfJoinedError(slog.Default(), delivery.Key, result.Rejection.Code, err)
+		}
+		return result
 	}, nil
 }

@@ -1,6 +1,7 @@
 package statejson
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -8,7 +9,7 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// Alteration is a value that JSON stores, but would restore as a slightly different one.
+// Alteration is a value that passes through JSON, but arrives as a slightly different one.
 type Alteration struct {
 	// Such as "holds.*.until". A list's elements and a map's entries are "*".
 	Path string
@@ -17,10 +18,10 @@ type Alteration struct {
 }
 
 const (
-	lostZone    = "a time in a state loses its zone, and the next step sees a fixed offset: store it in UTC, and the zone's name in a field of its own"
-	lostPointer = "a pointer to nil in a state is a nil pointer in the next step: point to an empty value, or drop the pointer"
-	lostZero    = "a pointer to a zero value with \"omitzero\" in a state is nil in the next step: use \"omitempty\", or drop the pointer"
-	lostEntry   = "two keys of a map in a state have the same JSON, and the next step sees only one: use a string or an integer as the key"
+	lostZone    = "a time loses its zone in JSON, and keeps only its offset: use UTC, and give the zone's name a field of its own"
+	lostPointer = "a pointer to nil becomes a nil pointer in JSON: point to an empty value, or drop the pointer"
+	lostZero    = "a pointer to a zero value with \"omitzero\" becomes nil in JSON: use \"omitempty\", or drop the pointer"
+	lostEntry   = "two keys of a map have the same JSON, so only one remains: use a string or an integer as the key"
 )
 
 // Alterations returns each alteration of a state once. Encode must have accepted the state.
@@ -31,7 +32,7 @@ func (c *Codec[T]) Alterations(state *T) []Alteration {
 	return c.suspects.appendAlterations(nil, reflect.ValueOf(state).Elem(), make([]string, 0, 8))
 }
 
-// suspectTypes has the types in a state that can hold an alteration. The search skips all other values, which are most.
+// suspectTypes has the types in a value that can hold an alteration. The search skips all other values, which are most.
 type suspectTypes map[reflect.Type]bool
 
 func suspectTypesOf(state reflect.Type) suspectTypes {
@@ -123,7 +124,7 @@ func pathOfNames(names []string) (path string) {
 	for _, name := range names {
 		path = joinPath(path, name)
 	}
-	return path
+	return fmt.Sprintf("%.*s", maxPathLength, path)
 }
 
 // zeroChecker has the method by which "omitzero" decides, also for a pointer that is not nil.

@@ -8,6 +8,12 @@ import (
 // Raw is a valid JSON value that [Value.Decode] converts.
 type Raw struct{ node *node }
 
+// Null returns the value null.
+func Null() Raw { return Raw{&node{text: "null"}} }
+
+// IsNull reports whether the value is null.
+func (r Raw) IsNull() bool { return r.node.text == "null" }
+
 // EncodeCall returns the message that calls a method, from the JSON of its arguments.
 func EncodeCall(method string, args []string) []byte {
 	return []byte(`{"method":` + quote(method) + `,"args":` + listOf(args) + "}")
@@ -38,7 +44,7 @@ func ParseCall(message []byte) (method string, args []Raw, err error) {
 // ParseReply reads an empty reply as null. Its error continues a sentence about the reply.
 func ParseReply(reply []byte) (Raw, error) {
 	if len(reply) == 0 {
-		return Raw{&node{text: "null"}}, nil
+		return Null(), nil
 	}
 	value := parseValid(reply)
 	if value == nil {

@@ -1,6 +1,6 @@
-// Package statejson converts a key's state between JSON and a Go type. It adds three things to encoding/json: the
-// initial values of absent fields, the survival of fields that the type lacks, and an error for a value that would not
-// come back as it is.
+// Package statejson converts states, arguments and results between JSON and Go types. It adds three things to
+// encoding/json: the initial values of a state's absent fields, the survival of stored fields that the type lacks, and an
+// error or a warning for a value that would not arrive as it is.
 //
 // The text of each error continues a sentence about the state, as in "is no JSON object: …", and has no stored value.
 package statejson
@@ -13,7 +13,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 )
 
@@ -173,28 +172,9 @@ func decode[T any](text string, of traits) (*T, error) {
 // checkDecodes fails for a state that no later step could load.
 func (c *Codec[T]) checkDecodes(text string) error {
 	if _, err := decode[T](text, c.traits); err != nil {
-		return fmt.Errorf("%s: let the type decode what it encodes", decodingProblem(err))
+		return fmt.Errorf("%s: let the type decode what it encodes", (&undecodable{err: err}).problem())
 	}
 	return nil
-}
-
-// decodingProblem describes a decoder's error without the value that the standard library's errors quote.
-func decodingProblem(err error) string {
-	var wrongType *json.UnmarshalTypeError
-	var wrongTime *time.ParseError
-	switch {
-	case errors.As(err, &wrongType):
-		kind, _, _ := strings.Cut(wrongType.Value, " ")
-		if wrongType.Field == "" {
-			return fmt.Sprintf("has a JSON %s, which does not fit the type %v", kind, wrongType.Type)
-		}
-		return fmt.Sprintf("has a JSON %s in the field %.*q, which does not fit the type %v", kind, maxPathLength, wrongType.Field, wrongType.Type)
-	case errors.As(err, &wrongTime):
-		return "has a time that is not in the form of RFC 3339"
-	case strings.HasPrefix(err.Error(), "json: invalid "):
-		return `has a value that does not fit a json.Number, or a field with the option "string"`
-	}
-	return fmt.Sprintf("does not fit its type (%v)", err)
 }
 
 // LargestField returns the name of the longest member in a state's JSON, which must have one.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // field is a field of a struct, or of a struct that it embeds.
@@ -37,7 +38,13 @@ type structFields struct {
 	byName map[string]*field
 
 	standIn *standIn
+	// The *field for other names that encoding/json was asked about, and the bytes of these names.
+	receivers     sync.Map
+	receiverBytes atomic.Int64
 }
+
+// Maximum bytes of the names in structFields.receivers. Callers choose them.
+const maxReceiverBytes = 4 << 10
 
 var fieldsByType sync.Map
 
@@ -83,13 +90,17 @@ func (s *structFields) receiverOf(name string) *field {
 	if f := s.byName[name]; f != nil {
 		return f
 	}
-	index := s.standIn.receiverOf(name)
-	for i := range s.stored {
-		if slices.Equal(s.stored[i].index, index) {
-			return &s.stored[i]
-		}
+	if known, ok := s.receivers.Load(name); ok {
+		return known.(*field)
 	}
-	return s.rest
+	receiver, index := s.rest, s.standIn.receiverOf(name)
+	if i := slices.IndexFunc(s.stored, func(f field) bool { return slices.Equal(f.index, index) }); i >= 0 {
+		receiver = &s.stored[i]
+	}
+	if s.receiverBytes.Add(int64(len(name))) <= maxReceiverBytes {
+		s.receivers.Store(strings.Clone(name), receiver) // the name is a part of its message
+	}
+	return receiver
 }
 
 // newField describes a declared field. embedding is the field that embeds its struct.

@@ -18,19 +18,23 @@ type Loaded[T any] struct {
 	before string
 	// The stored JSON. nil if it equals before, so there is nothing to keep.
 	stored *node
+	// Whether two loads have given different states.
+	varies bool
 }
 
 // Load decodes a stored state. It fails if the text is no JSON object, or does not fit the type.
 func (c *Codec[T]) Load(text string) (Loaded[T], error) {
 	// Most states were written by this type. Then no field is absent or unknown, and nothing needs a tree.
-	if loaded, err := c.loadKnown(text); err == nil && loaded.before == text {
-		return loaded, nil
+	if state, err := decode[T](text, c.traits); err == nil {
+		if before, err := c.marshal(state); err == nil && before == text {
+			return Loaded[T]{State: state, codec: c, before: before}, nil
+		}
 	}
 	stored := parseObject(text)
 	if stored == nil {
 		return Loaded[T]{}, errNoObject
 	}
-	known, found := stored.bind(reflect.TypeFor[T]())
+	known, found := byExactName.bind(stored, reflect.TypeFor[T]())
 	if found != nil {
 		return Loaded[T]{}, found
 	}
@@ -39,18 +43,22 @@ func (c *Codec[T]) Load(text string) (Loaded[T], error) {
 			known = withMember(known, initial.withText(initial.text))
 		}
 	}
-	loaded, err := c.loadKnown(known)
-	loaded.stored = stored
-	return loaded, err
-}
-
-func (c *Codec[T]) loadKnown(text string) (Loaded[T], error) {
-	state, err := decode[T](text, c.traits)
+	state, err := decode[T](known, c.traits)
 	if err != nil {
-		return Loaded[T]{}, fmt.Errorf("%s: %s", decodingProblem(err), storedFix)
+		return Loaded[T]{}, fmt.Errorf("%s: %s", stored.decodingProblem(err), storedFix)
 	}
 	before, err := c.marshal(state)
-	return Loaded[T]{State: state, codec: c, before: before}, err
+	return Loaded[T]{State: state, codec: c, before: before, stored: stored}, err
+}
+
+// MayVary reports whether a method of the type may have filled in a default, such as a random id.
+func (l Loaded[T]) MayVary() bool { return l.stored != nil && l.codec.traits.mayNotDecode }
+
+// CompareWith takes a second load of the same stored state. It reports whether the two differ, and the differences then
+// count as changes of the step. So the next step sees the values that this one has seen.
+func (l *Loaded[T]) CompareWith(second Loaded[T]) (varies bool) {
+	l.varies, l.before = l.before != second.before, second.before
+	return l.varies
 }
 
 // Undeclared returns the paths of the stored fields that the type lacks, in the form of [Change.Lost].
@@ -67,12 +75,14 @@ type Change struct {
 	Text string
 	// Paths of the stored fields that the type lacks, and that Text no longer has, such as "moves.*.time".
 	Lost []string
+	// Paths of the stored values that Text has only as the type holds them: null as zero, or a number with fewer digits.
+	Rounded []string
 }
 
 // Change returns nil if the step has not changed State. It fails if State would not come back as it is.
 func (l Loaded[T]) Change() (*Change, error) {
 	after, err := l.codec.Encode(l.State)
-	if err != nil || after == l.before {
+	if err != nil || after == l.before && !l.varies {
 		return nil, err
 	}
 	if l.codec.traits.mayNotDecode {
@@ -91,7 +101,7 @@ func (l Loaded[T]) Change() (*Change, error) {
 		m.noteLost(l.stored, before, "")
 		merged = after
 	}
-	return &Change{Text: merged, Lost: m.lost()}, nil
+	return &Change{Text: merged, Lost: m.lost(), Rounded: m.rounded}, nil
 }
 
 // loadsAs reports whether a text gives the next step the same state as the type's own encoding does.

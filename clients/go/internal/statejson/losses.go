@@ -9,6 +9,8 @@ import (
 // a map's entries are "*".
 type losses struct {
 	certain []string
+	// The stored values that the type holds only roughly, and that the merge has replaced by their encodings.
+	rounded []string
 	// The fields of the values that the step has removed. They are lost if it has only moved such a value.
 	ofRemoved []string
 	// Whether the step has added an object, which may be a removed one.
@@ -28,6 +30,22 @@ func (l *losses) lost() []string {
 
 func (l *losses) noteLost(stored, before *node, path string) {
 	l.certain = appendUnseen(l.certain, stored, before, path)
+	l.noteRounded(stored, before, path)
+}
+
+func (l *losses) noteRounded(stored, before *node, path string) {
+	if before == nil || stored.text == before.text {
+		return
+	}
+	if (stored.text == "null" && stored.typ != nil || isRoundedTo(stored.text, before.text)) && !slices.Contains(l.rounded, path) {
+		l.rounded = append(l.rounded, path)
+	}
+	for _, member := range stored.members {
+		l.noteRounded(member, before.member(member.name), pathOf(member, path))
+	}
+	for i := range min(len(stored.elements), len(before.elements)) {
+		l.noteRounded(stored.elements[i], before.elements[i], joinPath(path, "*"))
+	}
 }
 
 func (l *losses) noteRemoved(stored, before *node, path string) {
@@ -84,7 +102,7 @@ func appendUndeclared(paths []string, stored *node, path string) []string {
 
 // pathOf returns the path of a member, from that of its object. The keys of a map are data, and stay out of the log.
 func pathOf(member *node, path string) string {
-	if member.isEntry {
+	if member.isEntry() {
 		return joinPath(path, "*")
 	}
 	return joinPath(path, member.name)

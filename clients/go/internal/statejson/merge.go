@@ -43,7 +43,7 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 		case after.member(old.name) != nil:
 		case seen == nil:
 			members = append(members, old.withText(old.text))
-		case !old.isEntry && old.typ != nil && old.typ.Kind() == reflect.Struct && old.isObject():
+		case !old.isEntry() && old.typ != nil && old.typ.Kind() == reflect.Struct && old.isObject():
 			// The step has zeroed a struct with "omitzero", and has not removed it.
 			if rest := m.mergeObjects(old, seen, &node{}, pathOf(old, path)); rest != "{}" {
 				members = append(members, old.withText(rest))
@@ -71,7 +71,7 @@ func (m *merger) mergeLists(stored, before, after []*node, path string) string {
 	elements, isKept := make([]string, len(after)), make([]bool, len(before))
 	for i, element := range after {
 		elements[i] = element.text
-		if origin := origins[i]; origin >= 0 && origin < len(stored) && (element.isObject() || element.isList()) {
+		if origin := origins[i]; origin >= 0 && origin < len(stored) && (element.isObject() || element.isList() || stored[origin].typ != nil) {
 			elements[i], isKept[origin] = stored[origin].text, true
 		} else if origin < 0 {
 			m.noteAdded(element)

@@ -52,6 +52,8 @@ var callsAppendText = func() bool {
 // convertsItself reports whether a type has methods that encoding/json calls, so its fields say nothing about its JSON.
 func convertsItself(t reflect.Type) bool { return conversionsOf(reflect.PointerTo(t)) != conversions{} }
 
+func decodesItself(t reflect.Type) bool { return conversionsOf(reflect.PointerTo(t)).decodes }
+
 // hasEncoder reports whether a type has a method that encodes it. The methods of its pointer do not count.
 func hasEncoder(t reflect.Type) bool { return conversionsOf(t).encodes }
 

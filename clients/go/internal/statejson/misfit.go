@@ -33,7 +33,15 @@ func (m *misfit) problem() string {
 	if m.path == "" {
 		return "has " + strings.TrimSuffix(m.what, ",")
 	}
-	return fmt.Sprintf("has %s in the field %.*q", m.what, maxPathLength, m.path)
+	return "has " + m.what + inField(m.path)
+}
+
+// inField continues a sentence with a path, unless that is empty.
+func inField(path string) string {
+	if path == "" {
+		return ""
+	}
+	return fmt.Sprintf(" in the field %.*q", maxPathLength, path)
 }
 
 // under moves a misfit into a field or element.

@@ -24,8 +24,10 @@ type node struct {
 	// After bind: the Go type that takes the value. nil if the type lacks the field, and inside a value that has no
 	// declared fields.
 	typ reflect.Type
-	// After bind: whether the value is an entry of a map, so its name is data.
-	isEntry bool
+	// After bind: the field that takes a member, or nil. The entries of a map have a rest.
+	field *field
+	// After bind: whether the members or elements have got their types.
+	hasBoundParts bool
 }
 
 // parseObject returns nil unless the text is a JSON object.
@@ -130,6 +132,17 @@ func (n *node) member(name string) *node {
 func (n *node) isObject() bool { return n != nil && n.text[0] == '{' }
 
 func (n *node) isList() bool { return n != nil && n.text[0] == '[' }
+
+// isEntry reports whether bind has found a map for a member, so its name is data.
+func (n *node) isEntry() bool { return n.field != nil && n.field.isRest }
+
+// unquoted returns the JSON inside the string of a field with the option "string", and otherwise the text.
+func (n *node) unquoted() string {
+	if n.field == nil || !n.field.isQuoted || n.text[0] != '"' || convertsItself(withoutPointers(n.typ)) {
+		return n.text
+	}
+	return unquote(n.text)
+}
 
 func withoutPointers(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer {

@@ -3,7 +3,6 @@ package statejson
 import (
 	"encoding/json"
 	"math"
-	"math/big"
 	"reflect"
 	"strconv"
 	"strings"
@@ -29,10 +28,28 @@ func isRoundedByFloat(text string) bool {
 
 // isChangedByFloat reports whether a JSON number is an unsafe integer, or has more digits than a float64 holds.
 func isChangedByFloat(text string) bool {
-	number, _ := strconv.ParseFloat(text, 64)
-	exact, isValid := new(big.Rat).SetString(text)
-	shortest, isFinite := new(big.Rat).SetString(strconv.FormatFloat(number, 'g', -1, 64))
-	return isUnsafeInteger(text) || !isValid || !isFinite || exact.Cmp(shortest) != 0
+	return isUnsafeInteger(text) || losesDigits(text, 64)
+}
+
+// losesDigits reports whether a JSON value is a number that a float of this size would encode as another number.
+func losesDigits(text string, bits int) bool {
+	number, err := strconv.ParseFloat(text, bits)
+	return err == nil && digitsOf(strconv.FormatFloat(number, 'e', -1, bits)) != digitsOf(text)
+}
+
+// digitsOf returns the significant digits of a number.
+func digitsOf(number string) string {
+	if exponent := strings.IndexAny(number, "eE"); exponent >= 0 {
+		number = number[:exponent]
+	}
+	return strings.Trim(strings.Replace(number, ".", "", 1), "-0")
+}
+
+// isRoundedTo reports whether two JSON values are different numbers that are equal as a float32.
+func isRoundedTo(exact, rounded string) bool {
+	a, errOfA := strconv.ParseFloat(exact, 32)
+	b, errOfB := strconv.ParseFloat(rounded, 32)
+	return errOfA == nil && errOfB == nil && a == b && digitsOf(exact) != digitsOf(rounded)
 }
 
 // restoreFloats follows a decoding with UseNumber. In each value of the type any it replaces the numbers by float64, as

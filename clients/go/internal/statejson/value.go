@@ -10,11 +10,12 @@ import (
 	"unicode/utf8"
 )
 
-// Value converts the arguments or results of one type. It follows the rules for the fields of a state, and also refuses
-// null for a value that cannot be nil. It is safe for concurrent use.
+// Value converts the arguments or results of one type. It follows the rules for the fields of a state, but ignores
+// case, and adds the checks of a reception. It is safe for concurrent use.
 type Value[T any] struct {
-	typ    reflect.Type
-	traits traits
+	typ      reflect.Type
+	traits   traits
+	suspects suspectTypes
 	// Not nil if JSON cannot hold the type.
 	problem error
 	// The JSON of a nil slice or map. A list or a dict of another language does not take null.
@@ -29,7 +30,7 @@ func ValueOf[T any]() *Value[T] {
 	if known, ok := valuesByType.Load(t); ok {
 		return known.(*Value[T])
 	}
-	v := &Value[T]{typ: t}
+	v := &Value[T]{typ: t, suspects: suspectTypesOf(t)}
 	if found := v.traits.inspect(t, map[reflect.Type]bool{}); found != nil {
 		v.problem = found
 	}
@@ -76,26 +77,41 @@ func (v *Value[T]) Encode(value T) (string, error) {
 	return text, nil
 }
 
-// Decode converts an argument or a reply. Its error says what does not fit, and has no fix.
-func (v *Value[T]) Decode(raw Raw) (value T, err error) {
-	if v.problem != nil {
-		return value, v.problem
+// Alterations returns each alteration of a value once. Encode must have accepted the value.
+func (v *Value[T]) Alterations(value T) []Alteration {
+	if len(v.suspects) == 0 {
+		return nil
 	}
+	addressable := value // only this copy needs the heap
+	return v.suspects.appendAlterations(nil, reflect.ValueOf(&addressable).Elem(), make([]string, 0, 8))
+}
+
+// Decode converts an argument or a reply. The type must have no [Value.Problem].
+func (v *Value[T]) Decode(raw Raw, role Role) (value T, _ []Alteration, _ *DecodeError) {
 	if decodeCommonScalar(raw.node.text, &value) {
-		return value, nil
+		return value, nil, nil
 	}
-	known, found := raw.node.bind(v.typ)
-	if found == nil {
-		found = raw.node.findRefusedNull()
-	}
+	received := reception{role: role}
+	known, found := likeEncodingJSON.bind(raw.node, v.typ)
 	if found != nil {
-		return value, errors.New(found.problem())
+		return value, nil, &DecodeError{Problem: found.problem()} // its fix is that of a stored state
+	}
+	if found = received.check(raw.node, make([]string, 0, 8)); found != nil {
+		return value, nil, &DecodeError{found.problem(), found.fix}
 	}
 	decoded, err := decode[T](known, v.traits)
 	if err != nil {
-		return value, errors.New(decodingProblem(err))
+		return value, nil, &DecodeError{Problem: raw.node.decodingProblem(err)}
 	}
-	return *decoded, nil
+	return *decoded, received.alterations, nil
+}
+
+// DecodeError says why an argument or a reply does not fit its type.
+type DecodeError struct {
+	// Continues a sentence about the value.
+	Problem string
+	// Empty if the fix is to give a value of the type.
+	Fix string
 }
 
 // decodeCommonScalar spares most arguments the decoder. It reports whether it has set the target.
@@ -113,36 +129,4 @@ func decodeCommonScalar(text string, target any) bool {
 		}
 	}
 	return false
-}
-
-// findRefusedNull follows bind. It returns the first null that encoding/json would read as a zero value.
-func (n *node) findRefusedNull() *misfit {
-	if n.typ == nil {
-		return nil
-	}
-	if n.text == "null" && !takesNull(n.typ) {
-		return &misfit{what: fmt.Sprintf("null, which does not fit the type %v,", n.typ)}
-	}
-	for _, member := range n.members {
-		if found := member.findRefusedNull(); found != nil {
-			return found.under(member.name)
-		}
-	}
-	for i, element := range n.elements {
-		if found := element.findRefusedNull(); found != nil {
-			return found.under(strconv.Itoa(i))
-		}
-	}
-	return nil
-}
-
-// takesNull reports whether null is the JSON of a type's zero value.
-func takesNull(t reflect.Type) (isNull bool) {
-	if !convertsItself(t) {
-		kind := t.Kind()
-		return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Map || kind == reflect.Slice
-	}
-	defer func() { _ = recover() }() // a method of the user's may refuse the zero value, which is then not null
-	text, _ := encode(reflect.New(t).Interface())
-	return text == "null"
 }

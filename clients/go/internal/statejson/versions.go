@@ -28,7 +28,13 @@ type Versions struct {
 type NewerError struct{ Stored, Current int }
 
 func (e *NewerError) Error() string {
-	return fmt.Sprintf("has version %d, but its type has version %d: update the type", e.Stored, e.Current)
+	return e.Problem("its type")
+}
+
+// Problem continues a sentence about the state. reader names the code of the current version.
+func (e *NewerError) Problem(reader string) string {
+	const fix = "roll out the service of version %[1]d, or to go back, the old code as version %[4]d with a migrate that undoes the change"
+	return fmt.Sprintf("has version %d, but %s has version %d: "+fix, e.Stored, reader, e.Current, e.Stored+1)
 }
 
 // Stamp adds the version to a state's JSON.
@@ -40,6 +46,15 @@ func (v Versions) Stamp(text string) string {
 		return versionStart + strconv.Itoa(v.Current) + "}"
 	}
 	return versionStart + strconv.Itoa(v.Current) + "," + text[1:]
+}
+
+// Migrates reports whether [Versions.Upgrade] calls Migrate for a stored state.
+func (v Versions) Migrates(stored string) bool {
+	if v.Current <= 1 {
+		return false
+	}
+	_, version := splitVersion(stored)
+	return version < v.Current
 }
 
 // Upgrade returns a stored state as the JSON of the current version.

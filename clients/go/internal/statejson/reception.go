@@ -1,0 +1,179 @@
+package statejson
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+)
+
+// Role says whether a received value is an argument or a result. A doubtful argument is refused, since nothing has
+// happened yet. A doubtful result gets a warning, since its step is stored.
+type Role int
+
+const (
+	Argument Role = iota
+	Result
+)
+
+const (
+	droppedField = "a received value has a field that its type lacks, so the field is dropped: add it to the type, or correct its name"
+	lostDigits   = "a received number has more digits than its type holds, so it is rounded: use float64 or json.Number"
+	lostHalfPair = "a received string has half of a surrogate pair, which becomes U+FFFD: send whole characters"
+
+	// Maximum alterations of one received value. Unknown names may be data, so their number has no other limit.
+	maxAlterations = 100
+)
+
+// reception follows bind, and finds what encoding/json would change in an argument or result without an error.
+type reception struct {
+	role        Role
+	alterations []Alteration
+}
+
+// check returns the first reason to refuse the value. names leads to the value, with "*" for an element or entry.
+func (r *reception) check(n *node, names []string) *misfit {
+	t := withoutPointers(n.typ)
+	switch {
+	case n.unquoted() == "null" && !takesNull(n.typ):
+		return &misfit{what: fmt.Sprintf("null, which does not fit the type %v,", n.typ)}
+	case !n.hasBoundParts:
+		return r.checkScalars(n, t, names)
+	case t.Kind() == reflect.Array && len(n.elements) < t.Len():
+		return &misfit{what: fmt.Sprintf("fewer than %d elements", t.Len())}
+	case t.Kind() == reflect.Map && (t.Key().Kind() != reflect.String || decodesItself(t.Key())):
+		if count, err := countKeys(t, n.members...); err == nil && count < len(n.members) {
+			return &misfit{what: fmt.Sprintf("two names for one key of the type %v", t.Key())}
+		}
+	}
+	for _, member := range n.members {
+		if found := r.checkMember(n, member, names); found != nil {
+			return found.under(member.name)
+		}
+	}
+	for i, element := range n.elements {
+		if found := r.check(element, append(names, "*")); found != nil {
+			return found.under(strconv.Itoa(i))
+		}
+	}
+	return nil
+}
+
+func (r *reception) checkMember(object, member *node, names []string) *misfit {
+	if member.isEntry() {
+		if found := r.checkString(member.quotedName, append(names, "*")); found != nil {
+			return found
+		}
+		return r.check(member, append(names, "*"))
+	}
+	if member.field != nil {
+		return r.check(member, append(names, member.name))
+	}
+	if r.role == Argument {
+		if meant := missingFieldLike(member.name, object); meant != nil {
+			return &misfit{what: fmt.Sprintf("another spelling of %q", meant.name), fix: "spell both alike, in Go with a tag"}
+		}
+	}
+	r.note(append(names, member.name), droppedField)
+	return nil
+}
+
+// missingFieldLike returns a field without a member whose name equals this one, but for case, "_" and "-". Otherwise nil.
+func missingFieldLike(name string, object *node) *field {
+	fields, letters := fieldsOf(withoutPointers(object.typ)), withoutSeparators(name)
+	for i := range fields.stored {
+		f := &fields.stored[i]
+		isOfField := func(member *node) bool { return member.field == f }
+		if strings.EqualFold(withoutSeparators(f.name), letters) && !slices.ContainsFunc(object.members, isOfField) {
+			return f
+		}
+	}
+	return nil
+}
+
+var withoutSeparators = strings.NewReplacer("_", "", "-", "").Replace
+
+// checkScalars takes a scalar, or a value of the type any with all its parts. t is no pointer.
+func (r *reception) checkScalars(n *node, t reflect.Type, names []string) *misfit {
+	switch kind := t.Kind(); {
+	case decodesItself(t):
+	case kind == reflect.Float32 || kind == reflect.Float64:
+		if losesDigits(n.unquoted(), t.Bits()) {
+			r.note(names, lostDigits)
+		}
+	case n.text[0] == '"':
+		return r.checkString(n.text, names)
+	case kind == reflect.Interface:
+		if losesDigits(n.text, 64) && !isUnsafeInteger(n.text) {
+			r.note(names, lostDigits)
+		}
+		for _, member := range n.members {
+			if found := r.checkString(member.quotedName, append(names, "*")); found != nil {
+				return found
+			}
+			if found := r.checkScalars(member, t, append(names, "*")); found != nil {
+				return found.under(member.name)
+			}
+		}
+		for i, element := range n.elements {
+			if found := r.checkScalars(element, t, append(names, "*")); found != nil {
+				return found.under(strconv.Itoa(i))
+			}
+		}
+	}
+	return nil
+}
+
+func (r *reception) checkString(quoted string, names []string) *misfit {
+	if !hasHalfPair(quoted) {
+		return nil
+	}
+	if r.role == Argument {
+		return &misfit{what: "a string with half of a surrogate pair", fix: "send whole characters"}
+	}
+	r.note(names, lostHalfPair)
+	return nil
+}
+
+// hasHalfPair reports whether a JSON string has a lone surrogate, as after JavaScript has cut an emoji in two.
+func hasHalfPair(quoted string) bool {
+	for rest := quoted; ; {
+		_, escaped, found := strings.Cut(rest, `\`)
+		if !found {
+			return false
+		}
+		if rest = escaped[1:]; escaped[0] != 'u' || !utf16.IsSurrogate(hexRune(rest)) {
+			continue
+		}
+		second, isEscaped := strings.CutPrefix(rest[4:], `\u`)
+		if !isEscaped || utf16.DecodeRune(hexRune(rest), hexRune(second)) == '\ufffd' {
+			return true
+		}
+		rest = second
+	}
+}
+
+// hexRune takes a text that begins with four hexadecimal digits.
+func hexRune(text string) rune {
+	code, _ := strconv.ParseUint(text[:4], 16, 16)
+	return rune(code)
+}
+
+func (r *reception) note(names []string, warning string) {
+	if len(r.alterations) < maxAlterations {
+		r.alterations = appendOnce(r.alterations, names, warning)
+	}
+}
+
+// takesNull reports whether null is the JSON of a type's zero value.
+func takesNull(t reflect.Type) (isNull bool) {
+	if !convertsItself(t) {
+		kind := t.Kind()
+		return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Map || kind == reflect.Slice
+	}
+	defer func() { _ = recover() }() // a method of the user's may refuse the zero value, which is then not null
+	text, _ := encode(reflect.New(t).Interface())
+	return text == "null"
+}

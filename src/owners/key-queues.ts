@@ -236,8 +236,9 @@ function prepend(waiters: Set<Waiter>, first: Waiter): void {
 
 /** `restMs`: the rest of the message's timeout. The delay keeps its sender from another attempt. */
 function slotError(key: string, restMs: number): HedgerowError {
-  const problem = `not started, the due alarm of ${JSON.stringify(key)} must run first, and other alarms take all slots of its prefix`;
-  const fix = "end the alarm handlers that hang, make them faster, or raise a lowered limit";
+  const problem = `not started, the due alarm of ${JSON.stringify(key)} must run first, and other alarms, of this or other prefixes, take all slots`;
+  const fix =
+    "end the alarm handlers that hang, make them faster, or raise a lowered limit, such as --callback-concurrency";
   const retryDelayMs = Math.ceil(restMs);
   return new HedgerowError("unavailable", `sendToOwner: ${problem}: ${fix}`, { retryDelayMs });
 }

@@ -40,6 +40,7 @@ export class AlarmSlots {
   constructor(
     private readonly clock: Clock,
     private readonly runner: StepRunner,
+    private readonly statePrefixes: () => readonly string[],
   ) {}
 
   /** A slot, until it is disposed; null if none is free. */
@@ -52,15 +53,20 @@ export class AlarmSlots {
     });
   }
 
-  /** A prefix's first slot may exceed the alarms' share, so the hung alarms of a few other prefixes cannot stop it. */
   hasFreeSlot(prefix: string): boolean {
-    const { runner } = this;
-    const handlers = runner.maxConcurrentSteps ?? SERVICE_BOUNDS.running;
     const held = this.#heldByPrefix.get(prefix) ?? 0;
-    const share = held === 0 ? FIRST_SLOT_SHARE : ALARM_SHARE;
-    const free = Math.max(1, Math.floor(share * handlers)) - this.#held;
-    const limit = runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
+    const free = this.#sharedLimit(held === 0) - this.#held;
+    const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
     return held < Math.min(limit, HELD_PER_FREE * free);
+  }
+
+  /** The limit of all prefixes together. It is higher for a prefix's first slot, so a hung prefix cannot stop another. */
+  #sharedLimit(isFirstSlot: boolean): number {
+    const handlers = this.runner.maxConcurrentSteps ?? SERVICE_BOUNDS.running;
+    const reserved = handlers > 1 && this.statePrefixes().length > 1 ? 1 : 0;
+    const highest = Math.max(1 + reserved, Math.floor(FIRST_SLOT_SHARE * handlers));
+    if (isFirstSlot) return highest;
+    return Math.min(Math.floor(ALARM_SHARE * handlers), highest - reserved);
   }
 
   /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved`. */

@@ -80,7 +80,7 @@ export class KeySteps {
     const versions = new StateVersions({ runner, members: options.members });
     const deciding = new DecidingAttempts(clock, options.shutdown);
     const shared = { ...options, clock, keys: this.#keys, runner, versions, deciding };
-    this.#slots = new AlarmSlots(clock, runner);
+    this.#slots = new AlarmSlots(clock, runner, () => log.statePrefixes.all());
     this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ clock, runner, attempts: this.#alarms });
     this.#messages = new MessageSteps({ ...shared, dueAlarms });

@@ -173,3 +173,26 @@ test("blocked alarms leave a part of --callback-concurrency to messages", async 
   await until("all alarms have fired", () => attempts.length >= 8, 60_000);
   expect(attempts).toEqual(Array(8).fill("1"));
 }, 120_000);
+
+test("with --callback-concurrency 4, the hung alarms of one prefix do not delay another's", async () => {
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
+  const fired: string[] = [];
+  const url = service(async (request) => {
+    const { message } = (await request.json()) as { message?: string };
+    if (message !== undefined) return Response.json({ state: {}, alarmInMs: 0 });
+    const key = decodeURIComponent(request.headers.get("hedgerow-key") ?? "");
+    fired.push(key);
+    if (key.startsWith("hung/")) await released;
+    return Response.json({});
+  });
+  const node = await serve(await temporaryFolder(), [
+    ...["--shards", "7", "--lease", "60s", "--state-prefix", "hung/,doors/", "--on-key", url.href],
+    ...["--callback-concurrency", "4", "--alarm-timeout", "5m"],
+  ]);
+  await using cluster = connect(node.url, { timeoutMs: 20_000 });
+  for (let i = 0; i < 8; i++) await cluster.sendToOwner(`hung/${i}`, "set");
+  await until("alarms hang", () => fired.length >= 2, 60_000);
+  await cluster.sendToOwner("doors/1", "set");
+  await until("the other alarm fires", () => fired.includes("doors/1"), 30_000);
+  release();
+}, 120_000);

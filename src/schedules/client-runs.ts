@@ -7,6 +7,7 @@ import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { checkName } from "../limits.ts";
+import type { CronTimetable } from "./cron-timetable.ts";
 import { endRun } from "./end-run.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
 import { openRun, type ScheduleState, type StoredRun } from "./schedule-state.ts";
@@ -63,6 +64,8 @@ export class ClientRuns {
    */
   readonly #workers = new RecentMap<string, ScheduleWorker>(MAX_WORKERS);
   readonly #waiting = new Set<RunRequest>();
+  /** End of each worker's last call, by the monotonic clock. */
+  readonly #askedAt = new WeakMap<ScheduleWorker, number>();
   /** The attempt that this node has last seen running, by the schedule's name. It saves each renewal a read. */
   readonly #running = new RecentMap<string, { token: string; timeoutAt: number }>(MAX_RUNNING);
 
@@ -78,6 +81,17 @@ export class ClientRuns {
   /** Whether a client waits at this node for a run of the schedule. */
   hasWaiter(name: string): boolean {
     return this.#waiting.values().some(({ definition }) => definition.name === name);
+  }
+
+  /** Milliseconds since a client has asked this node for a run by these times: 0 while one waits, undefined if none has. */
+  declarationAgeMs(name: string, timetable: CronTimetable): number | undefined {
+    const matches = ({ definition }: RunRequest | ScheduleWorker) =>
+      definition.name === name && definition.timetable.equals(timetable);
+    if (this.#waiting.values().some(matches)) return 0;
+    const workers = this.#workers.values().filter(matches);
+    const times = workers.map((worker) => this.#askedAt.get(worker) ?? -Infinity);
+    const ageMs = this.parts.runtime.clock.now() - Math.max(...times);
+    return ageMs < Infinity ? ageMs : undefined;
   }
 
   /**
@@ -98,6 +112,7 @@ export class ClientRuns {
     const waitMs = Math.min(request.waitMs, worker.mayBeRefused ? REFUSAL_CHECK_MS : Infinity);
     const started = await worker.next(request.worker, ended.signal, waitMs).finally(() => {
       this.#waiting.delete(request);
+      this.#askedAt.set(worker, this.parts.runtime.clock.now());
       ended.leave();
     });
     const known = { isDeclared: worker.isDeclared, overruledBy: worker.overruledBy };

@@ -37,6 +37,11 @@ export function lacksExtendedCron(release: string | undefined): boolean {
   return Bun.semver.satisfies(release ?? "0.1.0", "<0.6.0");
 }
 
+/** Whether a member of this release cannot say which expressions its processes declare. */
+export function hidesDeclarations(release: string | undefined): boolean {
+  return Bun.semver.satisfies(release ?? "0.1.0", "<0.8.0");
+}
+
 /** Older releases replace a state whose expression they cannot parse, and lose its runs and its pause. */
 export function maskExpression(state: ScheduleState): StateRow {
   const { cron, declaredBy } = state;

@@ -5,14 +5,17 @@ import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type { Logger } from "../observe/logger.ts";
 import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import type { Runtime } from "../runtime/runtime.ts";
+import { AbsenceMeter, type Declaration } from "./absence-meter.ts";
 import { CHECK_RUN_MS, HostedRuns } from "./hosted-runs.ts";
-import { ignoresPauses, lacksExtendedCron } from "./older-releases.ts";
+import { hidesDeclarations, ignoresPauses, lacksExtendedCron } from "./older-releases.ts";
 
-const { followRun, wakeSchedule } = ClaimService.method;
+const { findDeclaration, followRun, measureAbsence, wakeSchedule } = ClaimService.method;
 
 const WAKE_TIMEOUT_MS = 2_000;
 /** A silent host delays the takeover of its attempt by this time. */
 const FOLLOW_TIMEOUT_MS = 750;
+/** A measurement makes up to two calls in a row. A silent member delays an overruled worker's run by this time. */
+const ABSENCE_TIMEOUT_MS = { each: 750, all: 2_000 };
 
 interface WakeUp {
   readonly name: string;
@@ -38,20 +41,31 @@ export class SchedulePeers {
     serve(followRun, async ({ name, token, follower }) => ({
       waitMs: this.isMember(follower) ? this.hosted.follow(name, token, follower) : 0,
     })),
+    serve(findDeclaration, async (declaration) => ({ ageMs: this.ownAgeMs(declaration) })),
+    serve(measureAbsence, async ({ name, cron, timeZone }) => ({
+      absentMs: await this.#absences.absentMs({ name, cron, timeZone }),
+    })),
   ];
   readonly hosted: HostedRuns;
+  readonly #absences: AbsenceMeter;
   /** The wake-ups in progress. */
   readonly notices = new PendingNotices();
 
-  /** `onWakeUp` returns whether this node or one of its clients declares the schedule. */
+  /** `onWakeUp` returns whether this node or one of its clients declares the schedule. `ownAgeMs`: see FindDeclaration. */
   constructor(
     private readonly options: SchedulePeersOptions,
     private readonly onWakeUp: (wakeUp: WakeUp) => boolean,
+    private readonly ownAgeMs: (declaration: Declaration) => number | undefined,
   ) {
-    const { self, runtime, shutdown } = options;
+    const { self, runtime, shutdown, members } = options;
+    this.#absences = new AbsenceMeter({
+      clock: runtime.clock,
+      members,
+      ageAt: (member, declaration) => this.#ageAt(member, declaration),
+    });
     this.hosted = new HostedRuns(self, runtime.clock, shutdown, (name, followers) => {
-      const members = followers.filter((follower) => this.isMember(follower));
-      this.#wakeEach(members, { name, deleted: false });
+      const present = followers.filter((follower) => this.isMember(follower));
+      this.#wakeEach(present, { name, deleted: false });
     });
   }
 
@@ -61,6 +75,25 @@ export class SchedulePeers {
 
   isMember(address: Address): boolean {
     return this.options.members().includes(address);
+  }
+
+  /** Whether a member has an older release, so `absentMs` stays 0. */
+  get hasHiddenDeclarations(): boolean {
+    const { members, releaseOf } = this.options;
+    return members().some((member) => hidesDeclarations(releaseOf(member)));
+  }
+
+  /** Milliseconds for which no process has declared this expression and zone; 0 if that is unknown. */
+  async absentMs(declaration: Declaration, signal: AbortSignal): Promise<number> {
+    const { peers, self, members } = this.options;
+    if (this.hasHiddenDeclarations) return 0;
+    const [meter = self] = members();
+    if (meter === self) return await this.#absences.absentMs(declaration);
+    const call = { timeoutMs: ABSENCE_TIMEOUT_MS.all, signal };
+    return await peers.unary(meter, measureAbsence, declaration, call).then(
+      ({ absentMs }) => absentMs,
+      (error: unknown) => this.#assumeDeclared(meter, error),
+    );
   }
 
   /** Addresses of the members of older releases, which would run a paused schedule. */
@@ -123,6 +156,23 @@ export class SchedulePeers {
       });
     const responses = await Promise.all(members.map(declares));
     return members.filter((_, i) => responses[i]);
+  }
+
+  async #ageAt(member: Address, declaration: Declaration): Promise<number | undefined> {
+    const { peers, self, shutdown } = this.options;
+    const call = { timeoutMs: ABSENCE_TIMEOUT_MS.each, signal: shutdown };
+    try {
+      if (member === self) return this.ownAgeMs(declaration);
+      return (await peers.unary(member, findDeclaration, declaration, call)).ageMs;
+    } catch (error) {
+      return this.#assumeDeclared(member, error);
+    }
+  }
+
+  /** A member that does not respond may have a process with the expression. */
+  #assumeDeclared(member: Address, error: unknown): 0 {
+    this.options.logger.debug("cannot ask for a declaration", { member, error: messageOf(error) });
+    return 0;
   }
 
   #wakeEach(members: readonly Address[], wakeUp: WakeUp): void {

@@ -1,5 +1,6 @@
 import type { HedgerowError } from "../errors.ts";
 import type { LogFields } from "../observe/logger.ts";
+import { ABANDONED_AFTER_MS } from "./absence-meter.ts";
 import { isCopyAhead, isCopyOutdated } from "./older-releases.ts";
 import { withdrawRun } from "./end-run.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
@@ -53,7 +54,10 @@ export interface Contender {
   readonly isNew: boolean;
   /** Tokens of attempts that the process may have recorded, but did not start. */
   readonly unstartedTokens: Pick<ReadonlySet<string>, "has">;
-  readonly isMember: (address: string) => boolean;
+  /** An expression and zone that no process has declared for 20 s, as far as the members know; else null. */
+  readonly abandoned: CronTimetable | null;
+  /** Beside older members, which cannot know that: whether a node has left the cluster. Otherwise false. */
+  readonly hasLeft: (address: string) => boolean;
   /** Why its expression must not be stored now; null: it may. */
   readonly refusal: HedgerowError | null;
 }
@@ -123,7 +127,16 @@ export class SchedulePlan {
   get pollAt(): number {
     if (this.#isVoid) return this.now + MINUTE_MS;
     const next = nextTime(this.state, this.timetable);
-    return this.isOverruled ? Math.min(next, this.now + MINUTE_MS) : next;
+    if (!this.isOverruled) return next;
+    const abandonedAt = this.refusal === null ? this.#abandonedAt : Infinity;
+    return Math.min(next, this.now + MINUTE_MS, abandonedAt);
+  }
+
+  /** When the stored expression counts as abandoned. A client asks for no run during its job, so its attempts count too. */
+  get #abandonedAt(): number {
+    if (!this.contender.abandoned?.equals(this.timetable)) return Infinity;
+    const last = this.state.runs.find((run) => run.began !== undefined && !run.overruled);
+    return (last === undefined ? 0 : (last.ended ?? this.now)) + ABANDONED_AFTER_MS;
   }
 
   #storedState(): ScheduleState | null {
@@ -237,18 +250,19 @@ export class SchedulePlan {
     this.#set({ pause: undefined, since: Math.max(this.state.since, pause.until) });
   }
 
-  /** The process that started last decides expression and zone, while its node is a member. */
+  /** The process that started last decides expression and zone, while any process declares them. */
   #declare(): void {
     if (!this.isOverruled) return;
-    const { definition, address, isNew, isMember } = this.contender;
+    const { definition, address, isNew, hasLeft } = this.contender;
     const { declaredBy } = this.state;
-    if (!isNew && (declaredBy === "" || isMember(declaredBy))) return;
+    const isAbandoned = this.#abandonedAt <= this.now;
+    if (!isNew && !isAbandoned && (declaredBy === "" || !hasLeft(declaredBy))) return;
     this.refusal = this.contender.refusal;
     if (this.refusal !== null) return;
     const { timetable } = definition;
     // A process that slept until its own time has not missed that time. Earlier times of its interval never applied.
     const sleptMs = Math.min(MISSED_AFTER_MS, timetable.intervalMs ?? Infinity);
-    const changedAt = isNew ? this.#declaredAt : this.now - sleptMs;
+    const changedAt = isNew || isAbandoned ? this.#declaredAt : this.now - sleptMs;
     const since = Math.max(
       changedAt,
       Math.min(this.state.since, this.now),
@@ -350,7 +364,8 @@ export class SchedulePlan {
   #begin(which: Pick<StoredRun, "time" | "attempt" | "manual">): StoredRun {
     const { name: node, address, host, definition } = this.contender;
     const { retries, timeoutMs } = definition;
-    const run = { ...which, node, began: this.now, token: this.token, host };
+    const mark = this.isOverruled && ({ overruled: true } as const);
+    const run = { ...which, node, began: this.now, token: this.token, host, ...mark };
     this.#set({ runs: [run, ...this.state.runs], retries, timeoutMs: timeoutMs ?? undefined });
     if (!this.isOverruled) this.#set({ declaredBy: address });
     return run;

@@ -38,6 +38,8 @@ export interface StoredRun {
   readonly host?: string | undefined;
   /** Set if a pause has skipped the time. */
   readonly paused?: true | undefined;
+  /** Set if the attempt's process has declared another expression or zone than the stored one. */
+  readonly overruled?: true | undefined;
 }
 
 /** A pause stays in the state after its end, until a worker has recorded its times as skipped. */
@@ -190,6 +192,7 @@ const RUN: Checks<StoredRun> = {
   token: optional(isText),
   host: optional(isText),
   paused: optional(isTrue),
+  overruled: optional(isTrue),
 };
 const PAUSE: Checks<Pause> = { from: isTime, until: optional(isTime), keepsRun: optional(isTrue) };
 const isPause: Check = (value) => matches(value, PAUSE);

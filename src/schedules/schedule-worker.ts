@@ -9,6 +9,7 @@ import { onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
+import { AbsenceFollower } from "./absence-follower.ts";
 import { withdrawRun } from "./end-run.ts";
 import { RunFollower } from "./run-follower.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
@@ -92,6 +93,7 @@ export function wallMs(clock: Clock): number {
 export class ScheduleWorker {
   readonly #sleepers = new Set<() => void>();
   readonly #follower: RunFollower;
+  readonly #absence: AbsenceFollower;
   #declaredAt: number;
   #isNew = false;
   readonly #unstartedTokens = new RecentMap<string, true>(MAX_UNSTARTED);
@@ -123,6 +125,7 @@ export class ScheduleWorker {
   ) {
     this.#declaredAt = this.#now();
     this.#follower = new RunFollower(definition.name, parts.runtime.clock, parts.peers);
+    this.#absence = new AbsenceFollower(definition.name, parts.runtime.clock, parts.peers);
   }
 
   /** Whether the rows have been compared with this worker's expression and zone since `declare`. */
@@ -162,6 +165,7 @@ export class ScheduleWorker {
     const until = clock.now() + waitMs;
     while (!signal.aborted) {
       if (this.refusal !== null && this.#currentRefusal() === null) this.#endRefusal();
+      if (this.#absence.dueInMs <= 0 && (await this.#absence.check(signal))) this.wake();
       const hasJumped = Math.abs(this.#now() - clock.now() - this.#clockOffset) > CHECK_EVERY_MS;
       if (hasJumped || this.#now() >= this.#pollAt) {
         const started = await this.#pollOrPause(name, signal);
@@ -170,7 +174,8 @@ export class ScheduleWorker {
       const leftMs = until - clock.now();
       if (leftMs <= 0) break;
       const checkMs = this.refusal === null ? CHECK_EVERY_MS : REFUSAL_CHECK_MS;
-      await this.#sleep(Math.min(this.#pollAt - this.#now(), checkMs, leftMs), signal);
+      const pollInMs = this.#pollAt - this.#now();
+      await this.#sleep(Math.min(pollInMs, this.#absence.dueInMs, checkMs, leftMs), signal);
     }
     return null;
   }
@@ -194,6 +199,8 @@ export class ScheduleWorker {
     try {
       this.failure = null;
       if (this.#follower.isConfirmed && (await this.#waitsForRun(signal))) return null;
+      // A process may have declared the expression again since the last check.
+      if (this.#absence.abandoned !== null) await this.#absence.check(signal);
       const started = await polls.run(operation, 0, () => this.#poll(name, signal));
       if (started === null) await this.#waitsForRun(signal);
       return started;
@@ -265,11 +272,12 @@ export class ScheduleWorker {
       declaredAt: this.#declaredAt,
       isNew: this.#isNew,
       unstartedTokens: this.#unstartedTokens,
+      abandoned: this.#absence.abandoned,
       // A refusal lasts until `#endRefusal`.
       refusal: this.#currentRefusal() ?? this.refusal,
     };
-    const isMember = (member: string) => peers.isMember(member);
-    const contender: Contender = { ...own, definition, name, address, host: peers.self, isMember };
+    const hasLeft = (member: string) => peers.hasHiddenDeclarations && !peers.isMember(member);
+    const contender: Contender = { ...own, definition, name, address, host: peers.self, hasLeft };
     return new SchedulePlan(stored, contender, this.#now(), token);
   }
 
@@ -317,6 +325,7 @@ export class ScheduleWorker {
     // The random part gives each node its own order of many due schedules.
     this.#pollAt = plan.pollAt + delayMs * (1 - runtime.random.next() / 4);
     this.#expectsRun = rank === 0 && !plan.isOverruled && plan.refusal === null;
+    this.#absence.follow(plan.isOverruled && plan.refusal === null ? plan.timetable : null);
     monitor.onState(name, plan.state);
     this.#reportConflicts(plan);
     this.#reportRefusal();

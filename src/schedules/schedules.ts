@@ -8,7 +8,9 @@ import { untilEnded } from "../portable/held-task.ts";
 import type { PeerRoute } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { ScheduledJob, ScheduleOptions } from "../api/schedules.ts";
+import type { Declaration } from "./absence-meter.ts";
 import { ClientRuns } from "./client-runs.ts";
+import { CronTimetable } from "./cron-timetable.ts";
 import { type LocalSchedule, runJob } from "./run-job.ts";
 import { ScheduleAdmin, type ScheduleAdminOptions } from "./schedule-admin.ts";
 import { defineSchedule } from "./schedule-definition.ts";
@@ -67,7 +69,11 @@ export class Schedules {
       rows: new ScheduleRows(log),
       monitor: this.monitor,
       polls: new CallLimiter(runtime.clock, stopping, POLL_BOUNDS),
-      peers: new SchedulePeers(options, ({ name, deleted }) => this.#onWakeUp(name, deleted)),
+      peers: new SchedulePeers(
+        options,
+        ({ name, deleted }) => this.#onWakeUp(name, deleted),
+        (declaration) => this.declarationAgeMs(declaration),
+      ),
     };
     this.routes = this.#parts.peers.routes;
     this.admin = new ScheduleAdmin({
@@ -135,6 +141,13 @@ export class Schedules {
     this.#stopping.abort(new HedgerowError("stopped", "the node is stopping"));
     const limitMs = this.graceMs + LINGER_MS + RECORD_MS;
     return untilEnded(this.options.runtime.clock, [...this.#workers.values()], limitMs);
+  }
+
+  /** Milliseconds since the program or a client of this node has declared it; undefined if the node remembers neither. */
+  declarationAgeMs({ name, cron, timeZone }: Declaration): number | undefined {
+    const timetable = CronTimetable.parse(cron, timeZone);
+    if (this.#declared.get(name)?.[0]?.definition.timetable.equals(timetable)) return 0;
+    return this.clients.declarationAgeMs(name, timetable);
   }
 
   #remove(schedule: LocalSchedule): void {

@@ -22,7 +22,7 @@ function planAfter(time: number, now: number): SchedulePlan {
     isNew: false,
     unstartedTokens: new Set<string>(),
   };
-  const contender = { ...own, definition, isMember: () => true, refusal: null };
+  const contender = { ...own, definition, abandoned: null, hasLeft: () => false, refusal: null };
   return new SchedulePlan(
     { state, progress, progressWrittenAt: time, pauseChange: null },
     contender,

@@ -293,9 +293,8 @@ describe("the stored state", () => {
 
   test("an expression that changes at 14:00 counts from then on, also for the old pods", () => {
     const { story, fresh, passNight } = afterOneNight();
-    const endFresh = story.declare({ cron: "0 4 * * *" }, [fresh]);
+    story.declare({ cron: "0 4 * * *" }, [fresh]);
     story.pass(5_000);
-    endFresh();
     passNight();
     expect(story.history()).toEqual(["02:30 #1 ok", "04:00 #1 ok"]);
     expect(story.messages).toEqual([]);

@@ -1,9 +1,10 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import { ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
-import { type HedgerowClient, withBulkClient } from "../client.ts";
+import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { ImportJournal } from "./import-journal.ts";
 import { KeyImporter } from "./key-importer.ts";
 import { KeySpool } from "./key-spool.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
@@ -25,7 +26,10 @@ export default command({
         ...values.SWITCH,
         help: "check the input, compare it with the cluster, and write nothing",
       },
-      replace: { ...values.SWITCH, help: "replace keys that exist; default: keep them" },
+      replace: {
+        ...values.SWITCH,
+        help: "replace keys that exist, and after a complete import also restore its fired alarms and deleted actors; default: keep them",
+      },
       skipInvalid: {
         ...values.SWITCH,
         help: "leave out entries that cannot be imported, such as binary values; default: write nothing",
@@ -42,7 +46,7 @@ export default command({
     const { dryRun, replace, skipInvalid, leaseTtl } = config;
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
-    const { invalid } = await readInput(context, {
+    const { invalid, id } = await readInput(context, {
       file,
       leaseTtlMs: leaseTtl,
       spool,
@@ -54,9 +58,15 @@ export default command({
     }
     const counts = await withBulkClient(context, config, async (client) => {
       const now = await readClusterClock(client, context.runtime.clock);
-      const warning = await silentAlarmsWarning(client, spool);
+      const prefixes = await readStatePrefixes(client);
+      const warning = silentAlarmsWarning(prefixes, spool);
       if (warning !== null) await progress.remark(warning);
-      const importer = new KeyImporter({ client, replace, dryRun, now, progress });
+      using journal = new ImportJournal(client, id, replace);
+      const isActorKey = (key: string) =>
+        [ALARM_ROWS, ...(prefixes ?? [])].some((prefix) => key.startsWith(prefix)) ||
+        spool.has(ALARM_ROWS + key);
+      const options = { client, replace, dryRun, now, progress, journal, isActorKey };
+      const importer = new KeyImporter(options);
       try {
         return await importer.importAll(spool);
       } catch (error) {
@@ -68,6 +78,10 @@ export default command({
         const fix = "correct the following error, and run it again to continue";
         if (!dryRun) await progress.remark(`the import is incomplete after ${done}: ${fix}`);
         throw error;
+      } finally {
+        const { restoredAlarms } = importer;
+        if (restoredAlarms > 0)
+          await progress.remark(restoredAlarmsWarning(restoredAlarms, dryRun));
       }
     });
     progress.erase();
@@ -77,15 +91,10 @@ export default command({
 });
 
 /** Problem and fix of the input's alarms that are under no state prefix of the cluster; null if there are none. */
-async function silentAlarmsWarning(
-  client: HedgerowClient,
-  spool: KeySpool,
-): Promise<string | null> {
-  let prefixes: readonly string[] | null | undefined;
+function silentAlarmsWarning(prefixes: readonly string[] | null, spool: KeySpool): string | null {
   let first: string | undefined;
   let count = 0;
   for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: ALARM_ROWS })) {
-    if (prefixes === undefined) prefixes = await readStatePrefixes(client);
     for (const key of batch.map((alarm) => alarm.key.slice(ALARM_ROWS.length))) {
       if (prefixes?.some((prefix) => key.startsWith(prefix))) continue;
       first ??= key;
@@ -93,12 +102,20 @@ async function silentAlarmsWarning(
     }
   }
   if (first === undefined) return null;
-  const alarms = `${groupedDigits(count)} ${count === 1 ? "alarm" : "alarms"}`;
-  const problem = `${alarms} may never ring, such as that of ${quotedKey(first)}`;
+  const problem = `${alarmCount(count)} may never ring, such as that of ${quotedKey(first)}`;
   const add = 'run "hedgerow states add PREFIX --trim-history"';
   return prefixes === null
     ? `${problem}, since this node has an older release: update the nodes, then ${add}`
     : `${problem}, which is under no state prefix: ${add}`;
+}
+
+function restoredAlarmsWarning(count: number, dryRun: boolean): string {
+  const restored = `${dryRun ? "would restore" : "restored"} ${alarmCount(count)}`;
+  return `${restored} of an earlier import of this file: those that have fired will fire again`;
+}
+
+function alarmCount(count: number): string {
+  return `${groupedDigits(count)} ${count === 1 ? "alarm" : "alarms"}`;
 }
 
 /** `3 keys: 2 created, 1 unchanged` */

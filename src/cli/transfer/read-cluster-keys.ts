@@ -46,7 +46,7 @@ function withAlarmRows(prefix: string): string[] {
   return isNeedless || exceeds(alarms, MAX_KEY_BYTES) ? [prefix] : [prefix, alarms];
 }
 
-async function* listPages(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {
+export async function* listPages(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {
   let page: ListResponse | undefined;
   do {
     page = await client.list({ prefix, pageToken: page?.nextPageToken ?? "" });

@@ -6,6 +6,7 @@ import type { CliContext } from "../context.ts";
 import { chunksUntil } from "../operand.ts";
 import { malformedAlarmWarning } from "./alarm-warning.ts";
 import { unpackedChunks } from "./gzip-chunks.ts";
+import { digestOf } from "./import-journal.ts";
 import type { InputEntry } from "./input-format.ts";
 import { JsonReader } from "./json-reader.ts";
 import type { KeySpool } from "./key-spool.ts";
@@ -28,6 +29,8 @@ interface InputOptions {
 interface InputSummary {
   /** Number of entries that cannot be imported. */
   readonly invalid: number;
+  /** Identifies the input: by the time of its first export, which survives a correction, or else by its entries. */
+  readonly id: string;
 }
 
 /**
@@ -42,15 +45,19 @@ export async function readInput(
   try {
     const reader = new JsonReader(utf8Chunks(unpackedChunks(chunks)));
     let invalid = 0;
+    let exportedAt: number | undefined;
+    let digest = "";
     for await (const entry of readEntries(reader, leaseTtlMs)) {
       const problem = entry.problem ?? limitProblem(entry) ?? addToSpool(spool, entry);
       if (problem !== undefined) invalid++;
+      exportedAt ??= entry.exportedAt;
+      if (exportedAt === undefined) digest = digestOf(digest, entry.key, entry.value);
       const remark = problem ?? entry.warning ?? malformedAlarmWarning(entry);
       if (remark !== undefined)
         await progress.remark(`${entry.position}, ${quotedKey(entry.key)}: ${remark}`);
       progress.update("read", spool.count + invalid);
     }
-    return { invalid };
+    return { invalid, id: `${exportedAt ?? digest}` };
   } finally {
     await chunks.return(undefined); // an open stdin would keep the process running
   }

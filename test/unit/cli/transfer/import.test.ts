@@ -165,11 +165,11 @@ test("after a failed transaction a second run writes only the rest", async () =>
   };
   const input = exportOf(numberedKeys(2_000));
   const stderr = expect.stringMatching(
-    /^the import is incomplete after 300 of 2,000 keys: .*run it again.*\n.*no more writes/,
+    /^the import is incomplete after 297 of 2,000 keys: .*run it again.*\n.*no more writes/,
   );
   expect(await run(["import"], input)).toEqual({ code: 1, stdout: "", stderr });
   node.transaction = transaction;
-  expect((await run(["import"], input)).stdout).toBe("2,000 keys: 1,700 created, 300 unchanged\n");
+  expect((await run(["import"], input)).stdout).toBe("2,000 keys: 1,703 created, 297 unchanged\n");
   expect(Object.entries(await values()).map(([key, value]) => ({ key, value }))).toEqual(
     numberedKeys(2_000),
   );
@@ -321,6 +321,6 @@ test("a signal during the writes ends the import with its progress and the next 
   };
   expect(await runProgram(context)).toBe(1);
   expect(written.stderr).toMatch(
-    /^hedgerow import: stopped after [1-9]00 of 2,000 keys: run the import again to continue \(canceled\)\n$/,
+    /^hedgerow import: stopped after [1-9]\d\d? of 2,000 keys: run the import again to continue \(canceled\)\n$/,
   );
 });

@@ -1,6 +1,8 @@
 // Export and import of states and alarms.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { PrefixWatchOptions } from "../../../../src/api/watches.ts";
+import { HedgerowError } from "../../../../src/errors.ts";
+import { until } from "../../../kit/wait.ts";
 import { exportOf, type StateNode, startStateNode } from "./transfer-kit.ts";
 
 /** A failed alarm never rings. */
@@ -173,3 +175,110 @@ test("an import names the line of each malformed alarm, and stores it as it is",
   expect([code, stdout]).toEqual([0, "6 keys: 6 created\n"]);
   expect((await node.getEntry("__alarms/games/2"))?.value).toBe("tomorrow");
 });
+
+/** A node whose alarms note their keys. That of `games/over` deletes its actor. */
+async function startGames() {
+  const fired: string[] = [];
+  const cluster = await startStateNode([], {
+    keyStates: {
+      "games/": {
+        initial: {},
+        onMessage() {},
+        onAlarm(_, step) {
+          fired.push(step.key);
+          if (step.key === "games/over") step.delete();
+        },
+      },
+    },
+  });
+  const untilFired = (count: number) =>
+    until("the alarms have fired", async () => {
+      const { entries } = await cluster.node.list({ prefix: "__alarms/" });
+      return fired.length >= count && entries.length === 0;
+    });
+  return { ...cluster, fired, untilFired };
+}
+
+const dueGame = (name: string) => [
+  { key: `games/${name}`, value: "{}" },
+  { key: `__alarms/games/${name}`, value: '{"at":1}' },
+];
+const DUE_GAMES = [...dueGame("idle"), ...dueGame("over"), { key: "plain", value: "1" }];
+
+test("a repeated import restores no fired alarm and no deleted actor, but all other keys", async () => {
+  const { node, run, fired, untilFired } = await startGames();
+  const time = new Date();
+  await run(["import"], exportOf(DUE_GAMES, time));
+  await untilFired(2);
+  await node.delete("plain");
+  const corrected = exportOf([...dueGame("added"), ...DUE_GAMES], time);
+  for (const flags of [["--dry-run"], []]) {
+    const { stdout, stderr } = await run(["import", ...flags], corrected);
+    expect(stdout).toStartWith("7 keys: 3 created, 1 unchanged, 3 kept");
+    expect(stderr).toContain('"games/over" was imported from this file before');
+  }
+  await untilFired(3);
+  expect(fired.toSorted()).toEqual(["games/added", "games/idle", "games/over"]);
+  const keys = Object.keys(valuesOf((await run(["export"])).stdout));
+  expect(keys).toEqual(["games/added", "games/idle", "plain"]);
+});
+
+test("--replace after a complete import restores them, and counts the alarms", async () => {
+  const { run, fired, untilFired } = await startGames();
+  const input = exportOf(DUE_GAMES);
+  expect((await run(["import", "--replace"], input)).stderr).toBe("");
+  await untilFired(2);
+  const dry = await run(["import", "--replace", "--dry-run"], input);
+  expect(dry.stderr).toStartWith("would restore 2 alarms");
+  for (const count of [4, 6]) {
+    const { stdout, stderr } = await run(["import", "--replace"], input);
+    expect([stdout, stderr]).toEqual([
+      "5 keys: 3 created, 2 unchanged\n",
+      expect.stringMatching(/^restored 2 alarms .* fire again\n$/),
+    ]);
+    await untilFired(count);
+  }
+  expect(fired).toHaveLength(6);
+});
+
+test("a later export is another file, and restores an actor", async () => {
+  const { run, untilFired } = await startGames();
+  await run(["import"], exportOf(dueGame("over"), new Date(1_000)));
+  await untilFired(1);
+  const { stdout } = await run(["import"], exportOf(dueGame("over"), new Date(2_000)));
+  expect(stdout).toBe("2 keys: 2 created\n");
+});
+
+test("an actor that was imported before its prefix was added does not return either", async () => {
+  const { node, run } = await startStateNode([]);
+  const input = exportOf(games(1));
+  await run(["import"], input);
+  await run(["states", "add", "games/", "--trim-history"]);
+  await node.delete("games/0000");
+  expect((await run(["import"], input)).stdout).toBe("1 key: 1 kept\n");
+});
+
+test.each([[[]], [["--replace"]]])(
+  "an import %j that was interrupted before its alarms writes those of the remaining actors",
+  async (flags) => {
+    const { node, run, fired, untilFired } = await startGames();
+    const input = exportOf(["deleted", "idle", "moved"].flatMap(dueGame));
+    const transaction = node.transaction.bind(node);
+    const broken = spyOn(node, "transaction").mockImplementation((writes, options) =>
+      JSON.stringify(writes).includes("__alarms/")
+        ? Promise.reject(new HedgerowError("forbidden", "interrupted"))
+        : transaction(writes, options),
+    );
+    expect((await run(["import", ...flags], input)).stderr).toContain("incomplete after 3 of 6");
+    broken.mockRestore();
+    await node.transaction({
+      put: [{ key: "games/moved", value: '{"moves":1}' }],
+      delete: ["games/deleted"],
+    });
+    const { stdout } = await run(["import", ...flags], input);
+    expect(stdout).toBe("6 keys: 2 created, 1 unchanged, 3 kept\n");
+    await untilFired(2);
+    expect(fired.toSorted()).toEqual(["games/idle", "games/moved"]);
+    expect((await node.getEntry("games/moved"))?.value).toBe('{"moves":1}');
+  },
+);

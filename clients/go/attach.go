@@ -47,6 +47,7 @@ type AttachConfig struct {
 	// Makes [Attach] return at once, so a program can start during an outage. Until it is attached, the process leads
 	// nothing and owns nothing, but tasks and observers can be added. A refusal, such as that of a node without --attach, is
 	// logged and tried again. Tasks and observers that the node does not support are logged, and go on waiting.
+	// If the cluster lacks a prefix of Actors or KeyStates, the others are served. See [AttachedNode.IsReady].
 	Background bool
 	// Handles the messages of [Client.SendToOwner] for the keys under these prefixes, in place of OnKey. Each such key has a
 	// stored state and an alarm. [Attach] fails with [ErrInvalidArgument] for a state's type that JSON cannot store, with
@@ -98,6 +99,10 @@ type AttachedNode struct {
 	refused     chan *Error
 	// Whether the node has named a retry delay, as it does while it waits for its database. That renews the default wait.
 	isAskedToWait atomic.Bool
+	// Whether a renewal has shown that the node serves all work of the process.
+	wasComplete atomic.Bool
+	// The last renewal's text about the handlers that the node does not serve. Only the renewer uses it.
+	unserved string
 
 	// leaving ends when Close has drained the handlers. workEnded closes when the work has ended or had its time, and detached last.
 	leaving             context.Context
@@ -191,6 +196,26 @@ func (n *AttachedNode) Name() string { return n.grants.attached().GetName() }
 // first attachment.
 func (n *AttachedNode) Address() string { return n.grants.attached().GetNode() }
 
+// IsReady reports whether the node has once accepted all work of this process, such as each actor's prefix. It then
+// stays true, also in an outage. With [AttachConfig.Background], use it for the readiness probe.
+func (n *AttachedNode) IsReady() bool { return isClosed(n.established) && n.wasComplete.Load() }
+
+// noteUnserved takes a renewal's text about the handlers that the node does not serve, and logs each change.
+func (n *AttachedNode) noteUnserved(unserved string, settings *pb.AttachResponse) {
+	lacks := func(r *role) bool { return r.users.Load() > 0 && r.unsupportedError("", settings) != nil }
+	if unserved == "" && !lacks(&n.leads) && !lacks(&n.owns) {
+		n.wasComplete.Store(true)
+	}
+	if unserved == n.unserved {
+		return
+	}
+	if n.unserved = unserved; unserved == "" {
+		n.logger.Info("all Actors and KeyStates are served now")
+	} else {
+		n.logger.Error("some Actors or KeyStates are not served", "error", unserved)
+	}
+}
+
 // hasStarted reports whether Attach no longer waits for the node.
 func (n *AttachedNode) hasStarted() bool { return n.config.Background || isClosed(n.established) }
 
@@ -214,6 +239,10 @@ func (n *AttachedNode) stayAttached() {
 
 func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 	request := &pb.AttachRequest{Process: n.worker, StateHandlers: n.states.declaration()}
+	// No caller would get a refusal of one handler, and it would stop the others.
+	if allows := len(n.states) > 0 && n.hasStarted(); allows {
+		request.AllowsUnserved = &allows
+	}
 	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, request)
 	if failure != nil {
 		// An older node does not know the call. A newer one names the flag that it lacks.

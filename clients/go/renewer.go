@@ -143,6 +143,7 @@ func (r *renewer) apply(done renewal) {
 	n.leader.Store(&knownLeader{done.response.Leader, done.sentAt.Add(a.settings.Lease.AsDuration())})
 	n.grants.apply(done.sequence, done.sentAt, done.response)
 	n.outages.succeed(renewing)
+	n.noteUnserved(done.response.GetUnserved(), a.settings)
 	if !isClosed(a.renewed) {
 		close(a.renewed)
 	}

@@ -31,7 +31,16 @@ export interface AttachedNode extends ClusterMember, ClusterClient {
 }
 
 /** The result of `attach`: an `AttachedNode` with the streams and spill stores of a `ConnectedClient`. */
-export interface AttachedClient extends AttachedNode, ConnectedClient {}
+export interface AttachedClient extends AttachedNode, ConnectedClient {
+  /**
+   * Whether the node has once accepted all work of this process, such as each actor's prefix. It then stays true, also
+   * in an outage. With `background`, use it for the readiness probe.
+   *
+   * @example
+   * const status = attached.isReady ? 200 : 503;
+   */
+  readonly isReady: boolean;
+}
 
 /** The context of `onStreamBroadcast` in an attached process. */
 export interface AttachedStreamContext

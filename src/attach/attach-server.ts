@@ -5,6 +5,7 @@ import { CallGate } from "../concurrency/call-gate.ts";
 import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HandlerSet } from "../gen/hedgerow/v1/peer_pb.ts";
+import { missingPrefixesText, NO_SHARDS_FIX } from "../keys/state-prefixes/missing-prefixes.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { Family } from "../observe/families.ts";
@@ -99,6 +100,10 @@ export class AttachServer {
       const list = members.map(memberToWire);
       for (const { outbox } of attachments.all()) outbox.sendMembers(list);
     });
+    // A renewal tells a process that its missing prefix was added.
+    node.log.statePrefixes.observe(() => {
+      for (const attachment of attachments.all()) attachment.requestRenewal();
+    });
   }
 
   /** Call it before `attach`. If the request names unknown state prefixes, reads the cluster's again, or adds them. */
@@ -107,9 +112,8 @@ export class AttachServer {
     call: CallOptions = {},
   ): Promise<void> {
     const named = stateHandlers?.handlers ?? [];
-    if (named.length === 0) return;
-    const known = this.#statePrefixes();
-    if (named.every(({ prefix }) => known.includes(prefix))) return;
+    const known = this.#statePrefixes;
+    if (known === null || named.every(({ prefix }) => known.includes(prefix))) return;
     const { statePrefixes } = this.node.log;
     if (!this.mode.addsPrefixes) return await statePrefixes.refresh(call);
     const prefixes = new Set(named.map(({ prefix }) => prefix));
@@ -119,16 +123,19 @@ export class AttachServer {
   attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
     if (this.#isStopping) throw stoppingError();
     const named = request.stateHandlers?.handlers ?? [];
-    const stateHandlers = new ProcessStateHandlers(
-      named,
-      named.length > 0 ? this.#statePrefixes() : [],
-    );
+    const stateHandlers = new ProcessStateHandlers(named);
+    const unserved = this.#unservedError(stateHandlers);
+    if (unserved !== null && request.allowsUnserved !== true) throw unserved;
     for (const { prefix, version = 1 } of named) {
       const refusal = olderMemberError(prefix, version, this.node.members());
       if (refusal !== null) throw refusal;
     }
-    const { address, name, lockName, sharding, limits } = this.node.config;
+    const { address, name, lockName, sharding, limits, logger } = this.node.config;
     const { id, leaseMs } = this.#attachments.add(request.process, stateHandlers);
+    if (unserved !== null) {
+      const fields = { process: request.process, error: unserved.message };
+      logger.warn("some actors or keyStates of an attached process are not served", fields);
+    }
     const hasStore = this.node.election !== null;
     return {
       attachment: id,
@@ -144,13 +151,21 @@ export class AttachServer {
     };
   }
 
-  /** Throws `not_supported` if keys have no owners. */
-  #statePrefixes(): readonly string[] {
+  /** null if keys have no owners. */
+  get #statePrefixes(): readonly string[] | null {
     const { election, config, log } = this.node;
-    if (election !== null && config.sharding !== undefined) return log.statePrefixes.all();
+    return election !== null && config.sharding !== undefined ? log.statePrefixes.all() : null;
+  }
+
+  /** Why the node cannot serve all of these handlers now; null if it can. */
+  #unservedError(handlers: ProcessStateHandlers): HedgerowError | null {
+    const existing = this.#statePrefixes;
+    const missing = handlers.missingFrom(existing ?? []);
+    if (missing.length === 0) return null;
+    if (existing !== null)
+      return new HedgerowError("not_found", `attach: ${missingPrefixesText(missing, existing)}`);
     const problem = "attach: handlers of states need keys with owners";
-    const fix = "start all nodes with a store and --shards, such as 251";
-    throw new HedgerowError("not_supported", `${problem}: ${fix}`);
+    return new HedgerowError("not_supported", `${problem}: ${NO_SHARDS_FIX}`);
   }
 
   renew(
@@ -168,7 +183,9 @@ export class AttachServer {
       onStream: roles.handlesStream,
       onStreamBroadcast: roles.handlesStreamBroadcast,
     });
-    return this.grants.renew(attachment, request);
+    const response = this.grants.renew(attachment, request);
+    const unserved = this.#unservedError(attachment.stateHandlers);
+    return unserved === null ? response : { ...response, unserved: unserved.message };
   }
 
   /** Await it before the response to a renewal. See `UserHandlers.spreading`. */
@@ -240,7 +257,9 @@ export class AttachServer {
   /** The roles and handlers of each attached process. */
   handlerSets(): HandlerSet[] {
     const now = this.runtime.clock.now();
-    return Array.from(this.#attachments.all(), (each) => attachedHandlers(each, now));
+    return Array.from(this.#attachments.all(), (each) =>
+      attachedHandlers(each, now, this.#statePrefixes),
+    );
   }
 
   /** Names of the handlers that run only on the leader, in the process that is active for the leadership. */

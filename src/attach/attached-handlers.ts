@@ -3,8 +3,15 @@ import { type HandlerSet, HandlerSetSchema } from "../gen/hedgerow/v1/peer_pb.ts
 import { trueKeys } from "../portable/true-keys.ts";
 import type { Attachment } from "./attachment.ts";
 
-/** The roles and handlers of an attached process. A standby counts, since it may take over. `now`: by the node's clock. */
-export function attachedHandlers(attachment: Attachment, now: number): HandlerSet {
+/**
+ * The roles and handlers of an attached process. A standby counts, since it may take over. `now`: by the node's clock.
+ * `statePrefixes`: null without shards.
+ */
+export function attachedHandlers(
+  attachment: Attachment,
+  now: number,
+  statePrefixes: readonly string[] | null,
+): HandlerSet {
   const { process, roles, stateHandlers, attachedAt } = attachment;
   return create(HandlerSetSchema, {
     name: process,
@@ -28,5 +35,7 @@ export function attachedHandlers(attachment: Attachment, now: number): HandlerSe
       handlesAlarm: stateHandlers.alarmTimeoutMs(prefix) !== null,
       version: stateHandlers.versionOf(prefix) ?? 1,
     })),
+    missingPrefixes: stateHandlers.missingFrom(statePrefixes ?? []),
+    lacksShards: statePrefixes === null,
   });
 }

@@ -1,13 +1,12 @@
 import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
-import { HedgerowError, usageError } from "../errors.ts";
+import { usageError } from "../errors.ts";
 import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { describeStatePrefixes } from "../keys/state-prefixes/prefix-checks.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
 import { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
 
 /** A process's handlers of states, as it has named them in `Attach`. */
 export class ProcessStateHandlers {
-  static readonly NONE = new ProcessStateHandlers([], []);
+  static readonly NONE = new ProcessStateHandlers([]);
   /** Sorted. */
   readonly prefixes: readonly string[];
   /** By prefix; null: the handler takes no alarms. */
@@ -15,8 +14,8 @@ export class ProcessStateHandlers {
   readonly #versions = new Map<string, number>();
   readonly #alarmLimits = new Map<string, number>();
 
-  /** Throws `invalid_argument`, and `not_found` for a prefix that `statePrefixes` lacks. */
-  constructor(handlers: readonly StateHandler[], statePrefixes: readonly string[]) {
+  /** Throws `invalid_argument`. */
+  constructor(handlers: readonly StateHandler[]) {
     for (const {
       prefix,
       handlesAlarm,
@@ -28,11 +27,6 @@ export class ProcessStateHandlers {
       const name = JSON.stringify(prefix);
       if (this.has(prefix))
         throw usageError(`attach: ${name} has two handlers of states: give one`);
-      if (!statePrefixes.includes(prefix)) {
-        const problem = `${name} is no state prefix (${describeStatePrefixes(statePrefixes)})`;
-        const fix = "correct it, start the nodes with --state-prefix, or run `hedgerow states add`";
-        throw new HedgerowError("not_found", `attach: ${problem}: ${fix}`);
-      }
       const timeoutMs = Math.min(alarmTimeoutMs || DEFAULT_ALARM_TIMEOUT_MS, MAX_ALARM_TIMEOUT_MS);
       this.#alarmTimeoutsMs.set(prefix, handlesAlarm ? timeoutMs : null);
       this.#versions.set(prefix, version || 1);
@@ -44,6 +38,11 @@ export class ProcessStateHandlers {
 
   has(prefix: string): boolean {
     return this.#alarmTimeoutsMs.has(prefix);
+  }
+
+  /** The prefixes that are not among these. */
+  missingFrom(statePrefixes: readonly string[]): string[] {
+    return this.prefixes.filter((prefix) => !statePrefixes.includes(prefix));
   }
 
   /** null if the prefix has no handler. */

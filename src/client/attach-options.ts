@@ -15,7 +15,8 @@ import {
 export interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"> {
   /**
    * Returns at once, and attaches whenever the node is ready. Until then the process leads and owns nothing. Refusals
-   * are logged, and the process tries again. Excludes `waitMs` and `signal`. Default false.
+   * are logged, and the process tries again. If the cluster lacks an actor's prefix, the others are served. See `isReady`.
+   * Excludes `waitMs` and `signal`. Default false.
    */
   readonly background?: boolean | undefined;
   /** Milliseconds that `attach` waits for a node that is starting. Default: 60,000, renewed while the node waits for its database. */

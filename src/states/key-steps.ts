@@ -2,6 +2,7 @@ import type { MemberInfo } from "../api/members.ts";
 import type { StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import type { Log } from "../keys/log.ts";
+import { missingPrefixesText } from "../keys/state-prefixes/missing-prefixes.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { checkText, exceeds, MAX_KEY_BYTES } from "../limits.ts";
 import { RelayError } from "../messaging/relay-error.ts";
@@ -89,11 +90,8 @@ export class KeySteps {
 
   /** The handler of a key's messages; undefined if they go to the plain `onKey`. Needs no I/O. */
   handlerOf(key: string): StepHandler | undefined {
-    const { log, runner } = this.options;
-    const hasState =
-      log.statePrefixes.prefixOf(key) !== null ||
-      runner?.prefixes?.some((prefix) => key.startsWith(prefix)) === true;
-    return hasState ? this.#handle : undefined;
+    const prefix = this.options.log.statePrefixes.prefixOf(key) ?? this.#handledPrefixOf(key);
+    return prefix === undefined ? undefined : this.#handle;
   }
 
   /**
@@ -135,7 +133,7 @@ export class KeySteps {
     try {
       const prefix =
         this.options.log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
-      if (prefix === null) throw noPrefixError(key);
+      if (prefix === null) throw this.#noPrefixError(key);
       checkText("a key with a state", key, MAX_STATE_KEY_BYTES);
       return await this.#messages.handle(prefix, message);
     } catch (error) {
@@ -158,6 +156,21 @@ export class KeySteps {
       const isOwned = turn.owned.heldForMs > 0;
       if (pauseMs > 0 && isOwned && !force) await sleep(runtime.clock, pauseMs, shutdown);
     }
+  }
+
+  /** The prefix of the service's handler for this key. The cluster may lack it. */
+  #handledPrefixOf(key: string): string | undefined {
+    return this.options.runner?.prefixes?.find((prefix) => key.startsWith(prefix));
+  }
+
+  #noPrefixError(key: string): HedgerowError {
+    const prefix = this.#handledPrefixOf(key);
+    const existing = this.options.log.statePrefixes.all();
+    const text =
+      prefix === undefined
+        ? `${JSON.stringify(key)} is under no state prefix any more: add one with \`hedgerow states add\``
+        : `${JSON.stringify(key)} has a handler, but ${missingPrefixesText([prefix], existing)}`;
+    return new HedgerowError("no_handler", `sendToOwner: ${text}`);
   }
 
   #warnIfLarge(key: string, state: string): void {
@@ -183,10 +196,4 @@ function missingRunner(self: string): StepRunner {
     alarmTimeoutMs: () => null,
     run: ({ prefix }) => Promise.reject(new RelayError(noStateHandlerError(self, prefix))),
   };
-}
-
-function noPrefixError(key: string): HedgerowError {
-  const problem = `${JSON.stringify(key)} has a handler of states, but its state prefix was removed`;
-  const fix = "add the prefix with `hedgerow states add`, or remove the handler";
-  return new HedgerowError("no_handler", `sendToOwner: ${problem}: ${fix}`);
 }

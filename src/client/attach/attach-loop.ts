@@ -118,7 +118,9 @@ export class AttachLoop {
   async #attach(): Promise<AttachResponse> {
     const { calls, process, steps, handlesStreams, logger, closing: signal } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
-    const states = steps && { stateHandlers: stateHandlersOf(steps) };
+    // No caller would get a refusal of one handler, and it would stop the others.
+    const partial = this.isProgramRunning && { allowsUnserved: true };
+    const states = steps && { stateHandlers: stateHandlersOf(steps), ...partial };
     const node = await calls.attach({ process, ...states }, call);
     const problem = ignoredOptionOf(node, steps, handlesStreams);
     if (problem === null) return node;

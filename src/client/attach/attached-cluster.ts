@@ -66,6 +66,10 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
     return this.attached.node?.node ?? "";
   }
 
+  get isReady(): boolean {
+    return this.attached.isReady;
+  }
+
   get isLeader(): boolean {
     return this.attached.isLeader;
   }

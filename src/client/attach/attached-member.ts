@@ -22,6 +22,7 @@ import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
 import { OfferedRoles, roleError, type RoleName } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
+import { Readiness } from "./readiness.ts";
 
 /** Maximum milliseconds that `close` waits for handlers and tasks. Docker kills a container after 10 s. */
 const CLOSE_WORK_MS = 5_000;
@@ -49,6 +50,7 @@ export class AttachedMember {
   readonly #ownedObservers: OwnedObservers;
   readonly #memberObservers: MemberObservers<MemberInfo>;
   readonly #outages: OutageLog;
+  readonly #readiness: Readiness;
   readonly #loop: AttachLoop;
   /** All running handlers and tasks. */
   readonly #work = new CallGate();
@@ -87,6 +89,7 @@ export class AttachedMember {
       ({ state }) => state === "participant",
     );
     this.#outages = new OutageLog(logger);
+    this.#readiness = new Readiness(logger);
     this.#loop = new AttachLoop({
       runtime,
       logger,
@@ -131,6 +134,10 @@ export class AttachedMember {
   /** The callers of a message that the running code sends; undefined outside of handlers. */
   get callers(): string | undefined {
     return this.#deliveries.callers;
+  }
+
+  get isReady(): boolean {
+    return this.#readiness.isReady;
   }
 
   get leader(): string | null {
@@ -240,9 +247,12 @@ export class AttachedMember {
       onLost: (grants) => this.#notifyOwned([], grants),
       onExpired: (grants, blockedMs) => this.#outages.expired(grants, blockedMs),
       onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
+      onRenewed: (unserved) =>
+        this.#readiness.onRenewed(unserved, this.#roles.unsupportedError(node) === null),
       onMembers: (members) => this.#setMembers(members),
       onStreamOpened: () => {
         if (this.#loop.isProgramRunning) this.#notifyGap(); // it has run without a stream
+        this.#readiness.onStreamOpened();
         this.#loop.onStreamOpened();
       },
       onGap: () => this.#notifyGap(),

@@ -20,8 +20,8 @@ export interface AttachmentRenewerOptions {
   readonly blocks: BlockMeter;
   readonly roles: () => RenewalRoles;
   readonly taskFailures: () => RenewalFailures;
-  /** Called after each applied response. */
-  readonly onRenewed: () => void;
+  /** Called after each applied response. `unserved` is empty if the node serves all handlers of states. */
+  readonly onRenewed: (unserved: string) => void;
 }
 
 /**
@@ -85,7 +85,7 @@ export class AttachmentRenewer {
       this.#renewAfterMs = Math.max(MIN_RENEW_AFTER_MS, leaseMsOf(response.renewAfter));
       if (sequence >= this.#needed) this.#renewIn(sentAt + this.#renewAfterMs - clock.now());
       link.onSuccess("renewAttachment");
-      onRenewed();
+      onRenewed(response.unserved ?? "");
     } catch (error) {
       if (!HedgerowError.is(error, "conflict")) link.onFailure("renewAttachment", error);
     } finally {

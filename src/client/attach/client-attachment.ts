@@ -23,7 +23,7 @@ const DETACH_MS = 2_000;
 export interface ClientAttachmentOptions
   extends
     Pick<GrantTableOptions, "onGained" | "onLost" | "onExpired">,
-    Pick<AttachmentRenewerOptions, "roles" | "taskFailures">,
+    Pick<AttachmentRenewerOptions, "roles" | "taskFailures" | "onRenewed">,
     Pick<AttachmentLink, "calls" | "onSuccess" | "onFailure"> {
   readonly runtime: Runtime;
   readonly node: AttachResponse;
@@ -79,7 +79,8 @@ export class ClientAttachment {
       onExpired,
       onUseChanged,
     });
-    const onRenewed = () => {
+    const onRenewed = (unserved: string) => {
+      options.onRenewed(unserved);
       if (!this.#isWatching) void this.#watch();
     };
     this.node = node;

@@ -12,6 +12,8 @@ const SOON_MS = { min: 5_000, perMember: 100 } as const;
 const SILENCE_MS = 60 * 60_000;
 
 const MESSAGES: Readonly<Record<HandlerGap["cause"], string>> = {
+  prefix:
+    "processes have a handler whose state prefix is missing, so its keys fail with no_handler",
   services: "owners of keys have unrelated handlers, so some keys fail with no_handler",
   lasting: "processes have had different handlers for longer than a rollout",
   rollout: "processes have different handlers, as in a rollout",

@@ -1,3 +1,4 @@
+import { missingPrefixFix, NO_SHARDS_FIX } from "../../keys/state-prefixes/missing-prefixes.ts";
 import { SECOND_SERVICE_FIX } from "../../messaging/second-service.ts";
 import {
   compareHandlers,
@@ -20,12 +21,15 @@ const FIXES = {
 /** As `HandlerGap` of the protocol. */
 export interface HandlerGap {
   readonly role: HandlerComparison["role"];
-  readonly cause: keyof typeof FIXES;
+  readonly cause: keyof typeof FIXES | "prefix";
   readonly problem: string;
   readonly fix: string;
 }
 
-/** Says which processes lack the handlers of others, the worst first. Handlers that the same processes lack are one gap. */
+/**
+ * Says which handlers have no state prefix, and which processes lack the handlers of others, the worst first. Handlers
+ * that the same processes lack are one gap.
+ */
 export function findHandlerGaps(processes: readonly ProcessHandlers[]): HandlerGap[] {
   const numbers = new Map(processes.map((process, i) => [process, i]));
   const idOf = (some: readonly ProcessHandlers[]) => some.map((each) => numbers.get(each)).join();
@@ -34,10 +38,26 @@ export function findHandlerGaps(processes: readonly ProcessHandlers[]): HandlerG
     ({ role, having, lacking }) => `${role} ${idOf(having)} ${idOf(lacking)}`,
   );
   const causes = Object.keys(FIXES);
-  return [...groups.values()]
+  const differences = [...groups.values()]
     .map(gapOf)
-    .sort((a, b) => causes.indexOf(a.cause) - causes.indexOf(b.cause))
-    .slice(0, MAX.gaps);
+    .sort((a, b) => causes.indexOf(a.cause) - causes.indexOf(b.cause));
+  return [...missingPrefixGaps(processes), ...differences].slice(0, MAX.gaps);
+}
+
+function missingPrefixGaps(processes: readonly ProcessHandlers[]): HandlerGap[] {
+  const prefixes = new Set(processes.flatMap(({ missingPrefixes }) => missingPrefixes));
+  return [...prefixes].sort().map((prefix) => {
+    const having = processes.filter(({ missingPrefixes }) => missingPrefixes.includes(prefix));
+    const lacksShards = having.some((process) => process.lacksShards);
+    const cause = lacksShards ? "keys have no owners" : "that is no state prefix";
+    const problem = `${haveText(having)} a handler for ${JSON.stringify(prefix)}, but ${cause}`;
+    const fix = lacksShards ? NO_SHARDS_FIX : missingPrefixFix(prefix);
+    return { role: "keys", cause: "prefix", problem, fix };
+  });
+}
+
+function haveText(having: readonly ProcessHandlers[]): string {
+  return `${shortList(having.map(nameOf), MAX.having)} ${having.length === 1 ? "has" : "have"}`;
 }
 
 /** All comparisons have the same role and the same processes. */
@@ -49,12 +69,12 @@ function gapOf(comparisons: readonly HandlerComparison[]): HandlerGap {
     MAX.handlers,
   );
   const lack = `${shortList(lacking.map(nameOf), MAX.lacking)} ${lacking.length === 1 ? "lacks" : "lack"}`;
-  const have = `${shortList(having.map(nameOf), MAX.having)} ${having.length === 1 ? "has" : "have"}`;
+  const have = haveText(having);
   const cause = causeOf(first);
   return { role, cause, problem: `${lack} ${handlers}, which ${have}`, fix: FIXES[cause] };
 }
 
-function causeOf({ role, having, lacking }: HandlerComparison): HandlerGap["cause"] {
+function causeOf({ role, having, lacking }: HandlerComparison): keyof typeof FIXES {
   if (role === "keys") {
     const theirs = new Set(having.flatMap(keyHandlersOf));
     const isOtherService = (process: ProcessHandlers) =>

@@ -302,8 +302,25 @@ const ATTACHING: readonly Case[] = [
     name: "attach fails at once if the cluster lacks the prefix",
     steps: [
       { call: "attach", keyStates: ["games/"] },
-      { request: "Attach", respond: NO_PREFIX },
+      { request: "Attach", with: { allowsUnserved: null }, respond: NO_PREFIX },
       { fails: "not_found", saying: NO_PREFIX.saying, afterMs: 0 },
+    ],
+  },
+  {
+    name: "in the background, attach lets the node serve only the prefixes that exist",
+    steps: [
+      { call: "attach", keyStates: ["games/"], background: true, returns: null },
+      { request: "Attach", with: { allowsUnserved: true }, respond: NO_PREFIX }, // as a node of 0.7.0
+      { request: "Attach", afterMs: { min: 500, max: 1_000 }, respond: "nothing" },
+    ],
+  },
+  {
+    name: "once attach has returned, so does each later attachment",
+    steps: [
+      NODE_WITH_STEPS,
+      { call: "attach", keyStates: ["games/"], returns: null },
+      { request: "RenewAttachment", afterMs: 4_000, respond: { error: "claim_lost" } },
+      { request: "Attach", with: { allowsUnserved: true }, respond: "nothing" },
     ],
   },
   {

@@ -12,6 +12,7 @@ import {
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import { PlainProcess } from "../states/plain-process.ts";
+import { findHandlerGaps } from "../../../src/node/handlers/handler-gaps.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { ALARM_TIMEOUT_MS, KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
@@ -90,6 +91,23 @@ test("a node without shards refuses handlers of states", () => {
   expect(() => server.attach(attachRequest(PREFIX))).toThrow("--shards");
 });
 
+test("in the background, a node without shards lets such a process lead, and reports the missing flag", () => {
+  const story = new StepStory(
+    { nodes: 1, attach: () => true },
+    { sharding: undefined, statePrefixes: [] },
+  );
+  const node = story.settledLeader();
+  const handlers = { steps: story.handlers.runner, onSend: () => {} };
+  const { member } = new PlainProcess(story.cluster, node, handlers);
+  member.startInBackground();
+  story.until("the process leads", 20_000, () => member.isLeader);
+  expect(member.isReady).toBe(false);
+  const sets = (node.core.attachServer as AttachServer).handlerSets();
+  expect(findHandlerGaps(sets.map((set) => ({ ...set, address: "n" })))).toMatchObject([
+    { cause: "prefix", fix: expect.stringContaining("--shards") },
+  ]);
+});
+
 test("a key under a state prefix never reaches a process's onKey", () => {
   const story = new AttachedStory();
   story.attach({ onKey: () => "plain" });
@@ -105,7 +123,7 @@ test("the keys of a removed prefix reach neither handler of a process", () => {
   story.attach({ steps: story.handlers.runner, onKey: () => "plain" });
   story.send("move");
   story.value(story.client.core.log.statePrefixes.remove(PREFIX));
-  expect(story.errorOf("move")?.message).toContain("its state prefix was removed");
+  expect(story.errorOf("move")?.message).toContain('but "games/" is no state prefix');
 });
 
 test("an alarm waits for a process that handles alarms", () => {

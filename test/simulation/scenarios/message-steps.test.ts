@@ -282,7 +282,7 @@ test("the keys of a removed prefix fail while it has a handler, and continue whe
   story.value(statePrefixes.remove(PREFIX));
   expect(story.errorOf("move")).toMatchObject({
     code: "no_handler",
-    message: expect.stringContaining("its state prefix was removed"),
+    message: expect.stringContaining('but "games/" is no state prefix'),
   });
   story.value(statePrefixes.add(PREFIX, { trimHistory: true }));
   expect(story.send("move")).toBe("2");

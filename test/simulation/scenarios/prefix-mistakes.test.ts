@@ -14,11 +14,13 @@ function attachWith({ core }: SimulatedNode, prefix: string): void {
   (core.attachServer as AttachServer).attach(create(AttachRequestSchema, request));
 }
 
-test("without onKey, a message for a key under no state prefix names the prefixes", () => {
+test("without onKey, a message for a key under no state prefix names the prefixes, and first how to add one", () => {
   const story = new StepStory({}, { onKey: undefined });
   expect(story.errorOf("move", "game/7")).toMatchObject({
     code: "no_handler",
-    message: expect.stringContaining('under no state prefix (the cluster has "games/")'),
+    message: expect.stringMatching(
+      /^sendToOwner: "game\/7" is under no state prefix \(the cluster has "games\/"\): add its prefix .* onKey/,
+    ),
   });
 });
 
@@ -28,7 +30,9 @@ test("without a service, a message names the handler of its key, and Attach name
     'a service with actors or keyStates for "games/"',
   );
   expect(story.errorOf("move", "other")?.message).toContain("a service with actors or onKey");
-  expect(() => attachWith(story.client, "game/")).toThrow('the cluster has "games/"');
+  expect(() => attachWith(story.client, "game/")).toThrow(
+    '(the cluster has "games/"): add it with `hedgerow states add game/`',
+  );
 });
 
 test("the check before a removal names each node and process that declares the prefix, and needs all members", () => {

@@ -9,6 +9,7 @@ const NAMES: Readonly<Record<string, string>> = {
 };
 
 const STATES: Readonly<Record<string, string>> = {
+  prefix: "no prefix",
   services: "two services",
   rollout: "rollout",
 };

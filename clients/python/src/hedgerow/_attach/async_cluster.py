@@ -172,6 +172,14 @@ class AsyncAttachedCluster(AsyncCluster):
         return "" if attachment is None else attachment.node.node
 
     @property
+    def is_ready(self) -> bool:
+        """Whether the node has once accepted all work of this process, such as each actor's prefix.
+
+        It then stays true, also in an outage. With `background`, use it for the readiness probe.
+        """
+        return self._process.is_ready
+
+    @property
     def is_leader(self) -> bool:
         """Whether this process leads now. Needs no I/O. Only a process with `on_send` or `while_leader` leads."""
         self._process.warn_without("leads")

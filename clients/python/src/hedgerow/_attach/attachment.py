@@ -36,7 +36,7 @@ class AttachmentListener(Protocol):
     def on_deliveries(self, attachment: "Attachment", response: pb.WatchAttachmentResponse) -> None: ...
     def on_gap(self) -> None: ...
     def on_error(self, error: HedgerowError) -> None: ...
-    def on_renewed(self) -> None: ...
+    def on_renewed(self, unserved: str) -> None: ...
 
 
 class Attachment:
@@ -141,7 +141,7 @@ class Attachment:
             if response.renew_after is not None:
                 self._renew_after = response.renew_after.to_seconds()
             self._renewed.set()
-            self._listener.on_renewed()
+            self._listener.on_renewed(response.unserved or "")
 
     async def _keep_watching(self) -> None:
         await self._renewed.wait()  # the node must know the roles

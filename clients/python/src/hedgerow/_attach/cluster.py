@@ -90,7 +90,8 @@ def attach(
         attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds, renewed while the node waits
             for its database.
         background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
-            nothing. A refusal is logged, and the process tries again.
+            nothing. A refusal is logged, and the process tries again. If the cluster lacks an actor's prefix, the
+            others are served. See `is_ready`.
         max_handler_threads: Further handlers wait while so many run. A message then fails shortly before its timeout,
             and an alarm is postponed at no cost of an attempt. But each function, such as `on_broadcast` or a prefix's
             `on_alarm`, may always use a quarter as many threads, rounded up. So none stops another. Only with 1 do all
@@ -181,6 +182,14 @@ class AttachedCluster(Cluster):
     def address(self) -> str:
         """`host:port` of the node's peer listener, as in `members`. Empty before the first attachment."""
         return self._async.address
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether the node has once accepted all work of this process, such as each actor's prefix.
+
+        It then stays true, also in an outage. With `background`, use it for the readiness probe.
+        """
+        return self._async.is_ready
 
     @property
     def is_leader(self) -> bool:

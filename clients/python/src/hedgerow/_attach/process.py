@@ -90,6 +90,10 @@ class AttachedProcess:
         """The error that has failed the first attachment."""
         self._may_handle = asyncio.Event()
         """Set when the program has the client, which its handlers may need."""
+        self._has_streamed = False
+        self._was_complete = False
+        """Whether a renewal has shown that the node serves all work of the process."""
+        self._unserved = ""
         self._outages = OutageLog(connection.address)
         self._closed = Signal()
 
@@ -99,6 +103,11 @@ class AttachedProcess:
         if self._attaching is None:
             raise RuntimeError("the client is not attached yet: use `async with` or `await` on attach_async()")
         return self._attachment
+
+    @property
+    def is_ready(self) -> bool:
+        """Stays true, so an outage does not take all pods out of their Service. Any thread may read it."""
+        return self._has_streamed and self._was_complete
 
     async def attach(self, wait: AttachWait) -> None:
         """Waits for the first attachment, or attaches in the background. Deliveries await `start_handlers`."""
@@ -220,6 +229,7 @@ class AttachedProcess:
     async def on_stream_open(self) -> None:
         if self._settled.is_set():
             self.on_gap()
+        self._has_streamed = True
         self._settled.set()
         self._outages.end_outage()
         await self._may_handle.wait()
@@ -243,9 +253,20 @@ class AttachedProcess:
         elif self._refusal is None and not self._closed.is_set():
             self._outages.add(error)
 
-    def on_renewed(self) -> None:
-        if self._attachment is not None and self._attachment.is_stream_open:
+    def on_renewed(self, unserved: str) -> None:
+        """`unserved` is empty if the node serves all handlers of states."""
+        if (attachment := self._attachment) is None:
+            return
+        if attachment.is_stream_open:
             self._outages.end_outage()
+        self._was_complete = self._was_complete or not (unserved or any(self._roles.unsupported_errors(attachment.node)))
+        if unserved == self._unserved:
+            return
+        self._unserved = unserved
+        if unserved:
+            logger.error("some actors or key_states are not served: %s", unserved)
+        else:
+            logger.info("all actors and key_states are served now")
 
     async def _keep_attached(self) -> None:
         """Attaches again when the work of the last attachment has ended. Only a refusal of the first one ends this."""
@@ -272,6 +293,8 @@ class AttachedProcess:
 
     async def _attach_once(self) -> Attachment:
         request = pb.AttachRequest(process=worker_name(), state_handlers=self._state_handlers)
+        if self._state_handlers is not None and self._settled.is_set():
+            request.allows_unserved = True  # no caller would get a refusal of one handler, and it would stop the others
         try:
             node = await self._calls.attempt(Service.attach, request, _ATTACH_TIMEOUT)
         except HedgerowError as error:

@@ -51,9 +51,10 @@ testProgram(
 
     const logged = service.stderr.length;
     node.process.child.kill("SIGKILL");
-    const hasNoticed = () =>
-      /unavailable|trying again|tries again/.test(service.stderr.slice(logged));
+    const hasNoticed = () => /trying again|waits for its node/.test(service.stderr.slice(logged));
     await until("the service notices the outage", hasNoticed, WAIT_MS);
     expect(await probe("/ready")).toBe(200);
+    service.child.kill("SIGTERM");
+    await service.ended();
   },
 );

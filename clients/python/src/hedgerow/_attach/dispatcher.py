@@ -9,6 +9,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .attachment import Attachment
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT
 from .handler_call import Handler, HandlerCall
+from .result_sender import Refusal
 from .runners import HandlerRunner
 from .step_handlers import MISSING_STEP_HANDLER
 
@@ -54,7 +55,7 @@ class Dispatcher:
             if grant is None or grant.token != delivery.token:
                 handler = None
         if handler is None:
-            attachment.results.add(delivery.number, None)
+            attachment.results.add(delivery.number, Refusal())
             return
         call = HandlerCall(self._node, attachment, delivery, handler, grant, self._interrupt)
         self._calls[attachment, delivery.number] = call

@@ -22,7 +22,7 @@ from .._runtime.timers import Timer
 from .._states.step_runner import StepResult
 from .attachment import Attachment
 from .grant import Grant
-from .result_sender import Outcome, StepReply
+from .result_sender import Failure, Outcome, Refusal, Reply
 from .runners import HandlerKind, NoThreadError
 from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, StreamContext
 
@@ -179,7 +179,7 @@ class HandlerCall:
     def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:
         if not self.has_started:
             fails = isinstance(error, NoThreadError) and not self._is_alarm  # the node takes a refused alarm back
-            return f"{self._name} was not called, since {error}" if fails else None
+            return Failure(f"{self._name} was not called, since {error}") if fails else Refusal()
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
         rejection = rejection_of(error)
@@ -188,26 +188,24 @@ class HandlerCall:
             return rejection
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):
-            return f"{self._name} was canceled: {reason.message}"
+            return Failure(f"{self._name} was canceled: {reason.message}")
         if reason is None or not (error is reason or is_interruption(error)):
             log_failure(f"{self._name} failed", error)
-        return message_of(error)[:_MAX_FAILURE_LENGTH]
+        return Failure(message_of(error)[:_MAX_FAILURE_LENGTH])
 
-    def _step_outcome_of(self, result: StepResult) -> Outcome:
+    def _step_outcome_of(self, result: StepResult) -> Reply | Failure:
         """A handler may end half done at `lost`. The node cannot see that this process closes, or has lost a grant."""
         if reason := self.lost.reason:
-            return f"{self._name} was canceled, and nothing was stored: {reason.message}"
-        reply = self._reply_of(result.reply)
-        return StepReply(reply, result.change) if isinstance(reply, bytes) else reply
+            return Failure(f"{self._name} was canceled, and nothing was stored: {reason.message}")
+        return self._reply_of(result.reply, result.change)
 
-    def _reply_of(self, returned: object) -> bytes | str:
-        """The reply's bytes, or the message of a failure."""
+    def _reply_of(self, returned: object, change: pb.StepChange | None = None) -> Reply | Failure:
         limit = self.attachment.node.max_message_bytes
         try:
             if len(reply := bytes_of_reply(returned)) <= limit:
-                return reply
+                return Reply(reply, change)
             problem = f"it has {len(reply)} bytes: return at most {limit}, or raise the nodes' --max-message"
         except (TypeError, ValueError) as error:
             problem = str(error)
         logger.error("%s has a bad reply: %s", self._name, problem)
-        return f"{self._name} has a bad reply: {problem}"
+        return Failure(f"{self._name} has a bad reply: {problem}")

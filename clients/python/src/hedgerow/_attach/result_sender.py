@@ -15,13 +15,21 @@ from .._runtime.timers import sleep
 from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE
 
 
-class StepReply(NamedTuple):
-    reply: bytes
-    change: pb.StepChange
+class Reply(NamedTuple):
+    data: bytes
+    change: pb.StepChange | None = None
+    """None unless the handler was a step."""
 
 
-Outcome = bytes | StepReply | Rejection | str | None
-"""A reply, a rejection, the message of a failure, or None for a delivery whose handler was not called."""
+class Failure(NamedTuple):
+    message: str
+
+
+class Refusal:
+    """The handler was not called, so the node may deliver the message again."""
+
+
+Outcome = Reply | Rejection | Failure | Refusal
 
 _Reply = Oneof[Literal["reply"], bytes]
 _Refused = Oneof[Literal["refused"], bool]
@@ -100,28 +108,27 @@ class ResultSender:
 
 
 def _size_of(outcome: Outcome) -> int:
-    if isinstance(outcome, bytes):
-        return len(outcome)
-    if isinstance(outcome, StepReply):
-        return len(outcome.reply) + len(outcome.change.state.encode())
-    size = len(str(outcome or "").encode(errors="replace"))
-    return 2 * size if isinstance(outcome, Rejection) else size  # a rejection also travels as a failure
+    if isinstance(outcome, Reply):
+        return len(outcome.data) + (0 if outcome.change is None else len(outcome.change.state.encode()))
+    if isinstance(outcome, Rejection):
+        return 2 * len(str(outcome).encode(errors="replace"))  # it also travels as a failure
+    return len(outcome.message.encode(errors="replace")) if isinstance(outcome, Failure) else 0
 
 
 def _without_reply(outcome: Outcome, error: HedgerowError) -> Outcome:
-    if isinstance(outcome, StepReply):
-        return f"the step's result is too large for a proxy, and nothing was stored: {error.message}"
-    return f"the reply was not sent: {error.message}" if isinstance(outcome, bytes) else outcome
+    if not isinstance(outcome, Reply):
+        return outcome
+    if outcome.change is None:
+        return Failure(f"the reply was not sent: {error.message}")
+    return Failure(f"the step's result is too large for a proxy, and nothing was stored: {error.message}")
 
 
 def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
-    if isinstance(outcome, bytes):
-        return pb.DeliveryResult(number=number, result=_Reply("reply", outcome))
-    if isinstance(outcome, StepReply):
-        return pb.DeliveryResult(number=number, result=_Reply("reply", outcome.reply), change=outcome.change)
+    if isinstance(outcome, Reply):
+        return pb.DeliveryResult(number=number, result=_Reply("reply", outcome.data), change=outcome.change)
     if isinstance(outcome, Rejection):
         rejection = pb.Rejection(code=outcome.code, text=outcome.text)
         return pb.DeliveryResult(number=number, result=_Failure("failure", str(outcome)), rejection=rejection)
-    if outcome is None:
-        return pb.DeliveryResult(number=number, result=_Refused("refused", True))
-    return pb.DeliveryResult(number=number, result=_Failure("failure", outcome))
+    if isinstance(outcome, Failure):
+        return pb.DeliveryResult(number=number, result=_Failure("failure", outcome.message))
+    return pb.DeliveryResult(number=number, result=_Refused("refused", True))

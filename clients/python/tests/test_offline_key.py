@@ -54,6 +54,38 @@ TALLIES = hedgerow.KeyState(Tally, on_message=count, on_alarm=expire)
 ASYNC_TALLIES = hedgerow.KeyState(Tally, on_message=count_async, on_alarm=reset_async)
 
 
+FULL = hedgerow.Rejected("full", "later")
+
+
+@pytest.mark.parametrize(
+    ("errors", "expected", "text"),
+    [
+        ([FULL], hedgerow.RejectedError, "^full: later"),
+        ([ExceptionGroup("inner", [FULL])], hedgerow.RejectedError, "^full: later"),
+        ([FULL, hedgerow.Rejected("full", "later")], hedgerow.RejectedError, "^full: later"),
+        ([FULL, hedgerow.Rejected("closed")], hedgerow.HandlerFailedError, "Rejected: full: later; Rejected: closed"),
+        ([FULL, OSError("no disk")], hedgerow.HandlerFailedError, "Rejected: full: later; OSError: no disk"),
+    ],
+)
+def test_a_task_group_rejects_unless_it_has_another_error(
+    errors: list[Exception], expected: type[Exception], text: str
+) -> None:
+    async def fail(error: Exception) -> None:
+        raise error
+
+    async def on_message(tally: Tally, _: bytes, __: hedgerow.Step[asyncio.Event]) -> None:
+        tally.count += 1
+        async with asyncio.TaskGroup() as group:
+            group.create_task(asyncio.sleep(3600))
+            for error in errors:
+                group.create_task(fail(error))
+
+    key = OfflineKey(hedgerow.KeyState(Tally, on_message=on_message))
+    with pytest.raises(expected, match=text):
+        asyncio.run(key.send(""))
+    assert key.state is None
+
+
 def test_a_key_stores_the_changes_of_its_steps() -> None:
     key = OfflineKey(TALLIES, key="a/1")
     assert [key.state, key.alarm_in] == [None, None]

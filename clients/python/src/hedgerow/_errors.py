@@ -313,6 +313,8 @@ def message_of(error: BaseException) -> str:
     except Exception:
         text = ""
     message = f"{type(error).__name__}: {text}" if text else type(error).__name__
+    if isinstance(error, BaseExceptionGroup):  # its own text only counts its errors
+        message += f": {'; '.join(map(message_of, error.exceptions))}"
     return message.encode(errors="replace").decode()
 
 

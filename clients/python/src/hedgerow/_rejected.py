@@ -15,7 +15,8 @@ class Rejected(Exception):  # noqa: N818
     """Raise it in `on_key`, `on_send` or the `on_message` of a `KeyState` to refuse the message.
 
     The sender gets a `RejectedError`, whose `rejection` has this `code` and `text`. Logs and alerts do not count it as
-    a failure. In any other handler it is an ordinary error.
+    a failure. In any other handler it is an ordinary error. A task of an `asyncio.TaskGroup` may raise it too, unless
+    another task fails or rejects otherwise.
 
     Example:
         raise hedgerow.Rejected("not_your_turn", "wait for the other player")
@@ -48,4 +49,7 @@ class Rejected(Exception):  # noqa: N818
 
 def rejection_of(error: BaseException) -> Rejection | None:
     """None for other errors, and for a subclass of `Rejected` that has skipped its constructor, and so has no code."""
+    if isinstance(error, BaseExceptionGroup):
+        first, *others = map(rejection_of, error.exceptions)
+        return first if all(other == first for other in others) else None
     return getattr(error, "_rejection", None) if isinstance(error, Rejected) else None

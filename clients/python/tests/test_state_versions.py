@@ -64,6 +64,17 @@ def test_a_newer_state_fails_with_both_versions() -> None:
         OfflineKey(hedgerow.KeyState(Till, on_message=add), state=json.dumps({VERSION: 2})).send("1")
 
 
+def test_the_error_of_a_newer_state_gives_a_way_back_that_works() -> None:
+    def undo(state: dict[str, Any], version: int) -> dict[str, Any]:
+        return {"takings": state["income"]} if version == 2 else state
+
+    stored = json.dumps({VERSION: 2, "income": 5})
+    with raises("no_handler", "or to go back, the old code as version 3 with a migrate that undoes the change"):
+        OfflineKey(hedgerow.KeyState(Till, on_message=add), state=stored).send("1")
+    handlers = hedgerow.KeyState(Till, on_message=add, on_alarm=lambda *_: None, version=3, migrate=undo)
+    assert OfflineKey(handlers, state=stored).send("1") == b"6"
+
+
 def refuse(*_: object) -> None:
     raise hedgerow.Rejected("no")
 

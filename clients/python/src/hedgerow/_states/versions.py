@@ -28,7 +28,8 @@ class NewerStateError(ValueError):
     def text_for(self, reader: str) -> str:
         key, stored, known = self.args
         problem = f"the state of {dump_tree(key)} has version {stored}, but {reader} has version {known}"
-        return f"{problem}: roll out the service of version {stored}"
+        way_back = f"the old code as version {stored + 1} with a migrate that undoes the change"
+        return f"{problem}: roll out the service of version {stored}, or to go back, {way_back}"
 
 
 class StateVersions:

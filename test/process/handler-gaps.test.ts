@@ -5,7 +5,7 @@ import { keyState, silentLogger } from "../../src/index.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve } from "../kit/cli/serve-kit.ts";
-import { LAST_RELEASE } from "../kit/released.ts";
+import { RELEASE_DD91C41B } from "../kit/released.ts";
 import { start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";
 import { STATE_FLAGS, serviceNode, startService } from "./differing-services.ts";
@@ -91,10 +91,10 @@ test("a rollout of a prefix or a version is only a note, in the library and behi
   );
 });
 
-test("a member of an older release lacks nothing, since its handlers are unknown", async () => {
+test("a member of 0.6.0 lacks nothing, since its handlers are unknown", async () => {
   const folder = await testFolder();
   const node = await serviceNode(folder);
-  const program = [process.execPath, await LAST_RELEASE.extract(join(folder, "older"))];
+  const program = [process.execPath, await RELEASE_DD91C41B.extract(join(folder, "older"))];
   const older = await serve(folder, ["--attach", ...STATE_FLAGS], program);
   await Promise.all([startService(folder, node, "orders/"), startService(folder, older, "shows/")]);
   const status = await until("both processes own keys", async () => {

@@ -5,11 +5,22 @@ import {
   LAST_RELEASE,
   RELEASES_WITHOUT_BATCHES,
   RELEASES_WITHOUT_DELETES,
+  RELEASES_WITHOUT_STATE_VERSIONS,
   RELEASES_WITHOUT_STATES,
 } from "../../kit/released.ts";
+import { PostgresServer } from "../../kit/postgres/server.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES } from "../stores.ts";
-import { DIRECTIONS, leaderOf, type Pod, podsOn, runsOf, UPGRADES, versionsOf } from "./pod.ts";
+import {
+  DIRECTIONS,
+  leaderOf,
+  type Pod,
+  podsOn,
+  podStarter,
+  runsOf,
+  UPGRADES,
+  versionsOf,
+} from "./pod.ts";
 
 const SHARDS = 13;
 /** The reader waits for the end of the crashed writer's leases. Differs from each release's default. */
@@ -194,6 +205,58 @@ for (const { release, kind } of UPGRADES) {
         });
         await reader.call("schedule", "ends", "@every 1s");
         await until("the job runs again", () => runsOf(reader).some(({ time }) => time > run.time));
+      },
+      TIMEOUT_MS,
+    );
+
+    if (RELEASES_WITHOUT_STATE_VERSIONS.includes(release)) return;
+    test.each(directions)(
+      "the %s library stores the version of a state: the %s library migrates only older states, and keeps it from older code",
+      async (writing, reading) => {
+        const start = await podsOn(kind, release);
+        const add = async (version: typeof writing, cartVersion: number, item: string) => {
+          const pod = await start(version, { shards: SHARDS, hasCarts: true, cartVersion });
+          const cart = await pod.call("addToCart", "carts/1", item).catch(({ code }) => code);
+          await pod.stop();
+          return cart.items ?? cart;
+        };
+        expect(await add(writing, 2, "tea")).toEqual(["tea"]);
+        expect(await add(reading, 2, "milk")).toEqual(["tea", "milk"]);
+        expect(await add(reading, 3, "rum")).toEqual(["tea", "milk", "migrated", "rum"]);
+        expect(await add(writing, 2, "lost")).toBe("no_handler");
+      },
+      TIMEOUT_MS,
+    );
+
+    if (kind !== POSTGRES) return;
+    test.each(directions)(
+      "the %s library records a promotion: the %s library refuses only the positions that it has lost",
+      async (writing, reading) => {
+        await using primary = await PostgresServer.start();
+        await using replica = await PostgresServer.replica(primary);
+        const store = `postgres://postgres@${primary.host},${replica.host}/postgres`;
+        const start = await podStarter({ HEDGEROW_STORE: store }, release);
+        const writer = await start(writing, { lease: `${LEASE_MS}ms` });
+        await writer.call("put", "p/k", "kept");
+        const kept = await writer.call("list", "p/");
+        const [{ lsn } = {}] = await primary.sql("SELECT pg_current_wal_lsn()::text AS lsn");
+        const replayed = `SELECT WHERE pg_last_wal_replay_lsn() >= '${lsn}'`;
+        await until("the replica has all", async () => (await replica.sql(replayed)).length > 0);
+        await replica.stop("SIGINT");
+        await writer.call("put", "p/k", "lost");
+        const lost = await writer.call("list", "p/");
+        await primary.stop();
+        await replica.restart();
+        await replica.promote();
+        await writer.call("put", "p/k", "new");
+        await writer.stop();
+
+        const reader = await start(reading, { lease: undefined });
+        const refused = reader.call("resumeWatch", "p/", lost.cursor);
+        await expect(refused).rejects.toMatchObject({ code: "expired" });
+        expect(await reader.call("resumeWatch", "p/", kept.cursor)).toMatchObject([
+          { value: "new" },
+        ]);
       },
       TIMEOUT_MS,
     );

@@ -35,7 +35,7 @@ const CALL = { timeoutMs: 60_000 };
 const LOCK_LEASE_MS = 60_000;
 
 const [path = "", json = ""] = process.argv.slice(2);
-const { hasCarts, ...options } = JSON.parse(json);
+const { hasCarts, cartVersion, ...options } = JSON.parse(json);
 const { Hedgerow, HedgerowError }: typeof library = await import(path);
 const send = (message: PodMessage): void => void process.send?.(message);
 
@@ -49,6 +49,10 @@ const CART: library.KeyState<{ items: string[] }, unknown> = {
     return JSON.stringify({ items, alarmTime: step.alarmTime });
   },
   onAlarm: ({ items }) => items.push("alarm"),
+  ...(cartVersion !== undefined && {
+    version: cartVersion,
+    migrate: ({ items }) => ({ items: [...items, "migrated"] }),
+  }),
 };
 
 const node: library.HedgerowNode = await Hedgerow.start({
@@ -125,6 +129,8 @@ const actions = {
     void collect(await node.subscribe(topic, CALL), ({ data }) => new TextDecoder().decode(data));
   },
 
+  resumeWatch: async (prefix: string, cursor: string) =>
+    (await node.watch({ prefix, cursor }).next()).value?.entries,
   watch(keys: readonly string[]): void {
     for (const key of keys) void collect(node.watch(key, { fromId: "" }), ({ value }) => value);
   },

@@ -27,6 +27,8 @@ type PodOptions = Pick<HedgerowOptions, "shards" | "store"> & {
   readonly lease?: string | undefined;
   /** Whether the pod has handlers for the states under `carts/`. */
   readonly hasCarts?: boolean;
+  /** Version of those states. Its `migrate` adds the item "migrated". */
+  readonly cartVersion?: number;
 };
 
 /** A running pod-program.ts. It is killed when the test is over. */

@@ -1,6 +1,7 @@
 // Programs that users wrote for older releases. They must compile against today's declarations.
 import { expect } from "bun:test";
 import {
+  RELEASE_32E72245,
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
@@ -57,6 +58,7 @@ export function releasedPrograms(): Record<string, string> {
     ...examplesOf(RELEASE_57A2479A, ["README.md", ...RELEASE_57A2479A.files("docs")], 28),
     ...examplesOf(RELEASE_91C23CB3, ["README.md", ...RELEASE_91C23CB3.files("docs")], 15),
     ...examplesOf(RELEASE_DD91C41B, ["README.md", ...RELEASE_DD91C41B.files("docs")], 15),
+    ...programsOf(RELEASE_32E72245, 14),
   ];
   return {
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
@@ -69,6 +71,7 @@ export function releasedPrograms(): Record<string, string> {
     [`${RELEASE_91C23CB3.name}/testing.d.ts`]: declarationsOf(RELEASE_91C23CB3, "testing.d.ts"),
     [`${RELEASE_91C23CB3.name}/client-substitution.ts`]: CLIENT_SUBSTITUTION,
     ...packageSubstitutionOf(RELEASE_DD91C41B),
+    ...packageSubstitutionOf(RELEASE_32E72245),
   };
 }
 
@@ -136,6 +139,13 @@ function examplesOf(release: Release, pages: readonly string[], count: number): 
   ]);
   expect(blocks).toHaveLength(count);
   return blocks.map(([, text = ""]) => text);
+}
+
+/** The programs of a release that keeps them in examples/. */
+function programsOf(release: Release, count: number): string[] {
+  const paths = release.files("examples").filter((path) => path.endsWith(".ts"));
+  expect(paths).toHaveLength(count);
+  return paths.map((path) => release.text(path));
 }
 
 /** A program that imports each name that the declarations export. */

@@ -6,6 +6,7 @@ import { freePlaces, Node, type FreePlace } from "../../process/processes.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import {
+  RELEASE_32E72245,
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
@@ -20,18 +21,19 @@ const ROOT = join(import.meta.dir, "../../..");
 const LEASE = "60s";
 const STORE = 'store: "sqlite:./hedgerow.db",';
 
-/** Each release with the page that has its tour of the library, and a line that the tour prints. */
+/** Each release with the file that has its tour of the library, and a line that the tour prints. */
 const TOURS: readonly (readonly [release: Release, page: string, line: string])[] = [
   [RELEASE_3CA1CB9, "README.md", "permit of ADDRESS"],
   [RELEASE_104A0BD9, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_57A2479A, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_91C23CB3, "docs/reference/library.md", "one of three permits: exports"],
   [RELEASE_DD91C41B, "docs/reference/library.md", "one of three permits: exports"],
+  [RELEASE_32E72245, "examples/library/tour.ts", "one of three permits: exports"],
 ];
 
-/** Output of a page's first example, with ADDRESS and TIME instead of addresses and times. */
+/** Output of a program or of a page's first example, with ADDRESS and TIME instead of addresses and times. */
 async function runExample(project: Project, page: string, library: string): Promise<string[]> {
-  const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
+  const [, example = page] = /```ts\n(.*?)```/s.exec(page) ?? [];
   expect(example).toContain(STORE);
   const folder = `program-${Bun.randomUUIDv7()}`;
   await mkdir(join(project.folder, folder, "node_modules"), { recursive: true });

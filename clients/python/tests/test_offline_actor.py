@@ -51,6 +51,12 @@ def test_async_methods_run_with_and_without_a_loop_and_migrate_a_stored_json() -
     assert till.state().takings == 0
 
 
+def test_a_reader_gets_one_warning_of_a_stored_field_that_its_type_lacks(caplog: pytest.LogCaptureFixture) -> None:
+    show = OfflineActor(Show, state='{"releasedAt": "2030-01-02T12:00:00Z"}')
+    assert show.state() == show.state() == Show()
+    assert ["has the field 'releasedAt', which its type lacks" in each for each in caplog.messages] == [True]
+
+
 def test_a_mock_stands_for_the_other_actors() -> None:
     node = MagicMock()
     node.actor.return_value = OfflineActor(Till, state=Till(takings=1))

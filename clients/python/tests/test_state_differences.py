@@ -9,7 +9,6 @@ from datetime import UTC, datetime, timedelta, timezone
 from enum import IntEnum, StrEnum
 from functools import cached_property
 from typing import Any
-from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
 
 import pydantic
@@ -190,22 +189,6 @@ def test_a_constructor_may_link_its_parts_to_their_parent(caplog: pytest.LogCapt
 
     assert after_steps(Family, lambda family: setattr(family.child, "count", 1)).child.count == 1
     assert caplog.messages == []
-
-
-@dataclass
-class Cart:
-    id: UUID = field(default_factory=uuid4)
-    count: int = 0
-
-
-@pytest.mark.parametrize("stored", [None, {"count": 1}])
-def test_a_random_default_gets_one_warning_unless_the_step_stores_it(
-    stored: object, caplog: pytest.LogCaptureFixture
-) -> None:
-    after_steps(Cart, lambda cart: setattr(cart, "count", 2), stored)
-    assert caplog.messages == []
-    after_steps(Cart, lambda cart: cart.id, stored)
-    assert ["'id' gets a new default in each step" in each for each in caplog.messages] == [True]
 
 
 def test_a_set_that_pydantic_writes_in_another_order_gets_no_warning(caplog: pytest.LogCaptureFixture) -> None:

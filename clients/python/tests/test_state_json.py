@@ -285,7 +285,7 @@ class Account:
     ("kind", "stored"),
     [
         (Account, None),
-        (Account, '{"balance": 1}'),
+        (Account, json.dumps({"id": str(UUID(int=1)), "balance": 1})),
         (box_of(float), '{"item":1}'),
         (box_of(datetime), '{"item":"2030-01-02T00:00:00Z"}'),
         (box_of(set[int]), '{"item":[2,1]}'),
@@ -492,3 +492,10 @@ def test_a_model_keeps_unknown_fields_and_uses_its_aliases() -> None:
 def test_a_model_that_would_not_return_fails_the_step(name: str, value: object, problem: str) -> None:
     with pytest.raises(hedgerow.HandlerFailedError, match=f"the new state of 'k/7' .*{problem}"):
         stored_after(Order, None, setting(name, value))
+
+
+def test_the_error_of_a_secret_names_its_own_fix() -> None:
+    with pytest.raises(
+        hedgerow.HandlerFailedError, match=r"as stars\): declare it as str or bytes, or give it a field_"
+    ):
+        stored_after(Order, None, setting("secret", pydantic.SecretStr("a")))

@@ -11,6 +11,7 @@ from .._errors import HedgerowError
 from .._runtime.callbacks import is_async
 from .._states.annotations import UnknownTypeError
 from .._states.converters import is_model
+from .._states.field_warnings import FieldWarnings
 from .._states.key_state import KeyState
 from .._states.versions import Migrate, NewerStateError
 from .dispatch import MethodDispatcher
@@ -37,6 +38,7 @@ class ActorDeclaration:
     def __init__(self, kind: type, options: ActorOptions) -> None:
         self.prefix = options.prefix
         self._kind = kind
+        self._reader_warnings = FieldWarnings()
         functions = _declared_functions(kind)
         on_alarm = getattr(kind, "on_alarm", None)
         dispatcher = MethodDispatcher()
@@ -72,11 +74,13 @@ class ActorDeclaration:
     def state_of(self, key: str, text: str | None) -> Any:
         """The state for a reader, and for None the initial state. Raises `no_handler` and `handler_failed`."""
         try:
-            return self.key_state._json.load(key, text).value
+            loaded = self.key_state._json.load(key, text)
         except NewerStateError as error:
             raise HedgerowError("no_handler", error.text_for("this process's actor")) from None
         except ValueError as error:
             raise HedgerowError("handler_failed", str(error)) from error.__cause__
+        self.key_state._json.check_unknown_fields(key, loaded, self._reader_warnings)
+        return loaded.value
 
 
 def declare(kind: type, options: ActorOptions) -> None:

@@ -70,7 +70,8 @@ def method(function: object = None, /, *, name: str | None = None) -> object:
     Arguments and the result may have the types of a state's fields. Without an annotation the result is `Any`.
 
     A call is the message `{"method": "bid", "args": ["ann", 10]}`, and its reply is the result's JSON. The message has
-    the arguments in their declared order, so add a new parameter at the end, with a default.
+    the arguments in their declared order, so add a new parameter at the end, with a default. An unknown field of an
+    argument is dropped with one warning, but refuses the call if it is another spelling of a missing field.
 
     Example:
         @hedgerow.method

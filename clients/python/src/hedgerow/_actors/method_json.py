@@ -6,39 +6,14 @@ from typing import Any
 
 from .._errors import HedgerowError
 from .._rejected import Rejected
-from .._states.converters import Converter, Decoding, Encoding, MisfitError
-from .._states.differences import differences_after
-from .._states.field_warnings import FieldWarnings
-from .._states.json_text import describe, dump_tree, parse_tree, text_of
-from .signatures import converter_for, sender_signature
+from .._states.converters import MisfitError
+from .._states.json_text import describe, dump_tree, fix_of, parse_first_tree, parse_tree
+from .call_value import CallValue
+from .signatures import sender_signature, value_type_for
+from .unset_fields import UnsetFields, mark_unset, parse_unset_fields
 
 UNKNOWN_METHOD = "hedgerow.unknown_method"
 INVALID_CALL = "hedgerow.invalid_call"
-
-
-class _Value:
-    """One parameter, or the result."""
-
-    def __init__(self, name: str, converter: Converter) -> None:
-        self.name = name
-        """For errors and warnings."""
-        self.converter = converter
-        self._warnings = FieldWarnings()
-
-    def dump(self, value: object) -> str:
-        """Raises `MisfitError` and RecursionError."""
-        if type(value) in self.converter.plain:
-            return text_of(value)
-        tree = self.converter.encode(value, encoding := Encoding())
-        for difference in differences_after(self.converter, value, tree, encoding):
-            self._warnings.warn_of_difference(self.name, difference)
-        return text_of(tree)
-
-    def dump_argument(self, value: object) -> str:
-        try:
-            return self.dump(value)
-        except (MisfitError, RecursionError) as error:
-            raise TypeError(f"{describe(error, self.name)}: give a value of the annotated type") from None
 
 
 class MethodJson:
@@ -56,59 +31,71 @@ class MethodJson:
         self._keywords = [each.name for each in self._parameters if each.kind is each.KEYWORD_ONLY]
         self._max_positional = len(self._parameters) - len(self._keywords)
         returned = Any if signature.return_annotation is signature.empty else signature.return_annotation
-        self._result = _Value(whole := f"the result of {title}", converter_for(kind, function, returned, whole))
+        self._result = CallValue(whole := f"the result of {title}", value_type_for(kind, function, returned, whole))
+        self._has_models = any(each.has_models for each in (*self._arguments, self._result))
 
     def encode_call(self, args: Sequence[object], kwargs: Mapping[str, object]) -> str:
         """Omits the last arguments that the sender has not given, so the owner's defaults apply. Raises TypeError."""
         if kwargs or not self._min_count <= len(args) <= self._max_positional:
             args = self._bind(args, kwargs)
-        texts = ",".join([each.dump_argument(value) for each, value in zip(self._arguments, args, strict=False)])
-        return f'{{"method":{dump_tree(self.name)},"args":[{texts}]}}'
+        unset: UnsetFields = {}
+        texts = ",".join([_dump_argument(self._arguments[n], value, unset, n) for n, value in enumerate(args)])
+        further = f',"unset":{dump_tree(list(unset.items()))}' if self._has_models else ""
+        return f'{{"method":{dump_tree(self.name)},"args":[{texts}]{further}}}'
 
-    def invoke(self, actor: object, step: object, args: list[Any]) -> Any:
+    def invoke(self, actor: object, step: object, args: list[Any], unset: UnsetFields | None) -> Any:
         """Decodes `args` in place, and calls the function. Raises `Rejected` before that if they do not fit."""
         if not self._min_count <= len(args) <= len(self._arguments):
             raise self._count_rejection(len(args))
         for index, tree in enumerate(args):
             argument = self._arguments[index]
-            if type(tree) not in argument.converter.plain:
+            if type(tree) not in argument.plain:
                 try:
-                    args[index] = argument.converter.decode(tree, Decoding())
+                    args[index] = argument.load(tree, refuses_misspelling=True)
+                    if unset and argument.has_models:
+                        mark_unset(args[index], tree, unset, (index,))
                 except (MisfitError, RecursionError) as error:
-                    raise Rejected(INVALID_CALL, describe(error, argument.name)) from None
+                    raise invalid_call_error(error, argument.name) from None
         if len(args) <= self._max_positional:
             return self.function(actor, step, *args)
         keywords = dict(zip(self._keywords, args[self._max_positional :], strict=False))
         return self.function(actor, step, *args[: self._max_positional], **keywords)
 
-    def encode_result(self, result: object) -> str:
-        """Raises ValueError."""
+    def encode_result(self, result: object, with_unset: bool) -> str:
+        """For a sender whose call has "unset", a second line has the result's unset fields. Raises ValueError."""
         try:
-            return self._result.dump(result)
+            if not with_unset:
+                return self._result.dump(result)
+            unset: UnsetFields = {}
+            text = self._result.dump(result, unset)
+            return f"{text}\n{dump_tree(list(unset.items()))}" if unset else text
         except (MisfitError, RecursionError) as error:
             problem = f"the step has stored nothing, since {describe(error, self._result.name)}"
-            raise ValueError(f"{problem}: return a value of the annotated type") from None
+            raise ValueError(f"{problem}: {fix_of(error, 'return a value of the annotated type')}") from None
 
     def decode_result(self, key: str, reply: bytes) -> Any:
-        """Raises `handler_failed`."""
+        """Raises `outcome_unknown`."""
         try:
-            try:
-                tree = parse_tree(reply.decode()) if reply else None
-            except ValueError:
-                raise MisfitError("is no JSON") from None
-            return self._result.converter.decode(tree, Decoding())
+            tree, unset = _parse_reply(reply)
+            if type(tree) in self._result.plain:
+                return tree
+            result = self._result.load(tree, refuses_misspelling=False)
+            if unset:
+                mark_unset(result, tree, unset)
+            return result
         except (MisfitError, RecursionError) as error:
             problem = f"the step of {key!r} was stored, but {describe(error, self._result.name)}"
-            raise HedgerowError("outcome_unknown", f"{problem}: declare the method as its owner does") from None
+            fix = fix_of(error, "declare the method as its owner does")
+            raise HedgerowError("outcome_unknown", f"{problem}: {fix}") from None
 
-    def _argument_of(self, kind: type, parameter: Parameter) -> _Value:
+    def _argument_of(self, kind: type, parameter: Parameter) -> CallValue:
         whole = f"the parameter {parameter.name!r} of {self.title}"
         if parameter.annotation is parameter.empty:
             raise TypeError(f"{whole} has no annotation: give it a type, or Any for plain JSON")
-        converter = converter_for(kind, self.function, parameter.annotation, whole)
+        value_type = value_type_for(kind, self.function, parameter.annotation, whole)
         if parameter.default is not parameter.empty:
-            _Value(f"the default of {whole}", converter).dump_argument(parameter.default)
-        return _Value(f"the argument {parameter.name!r} of {self.title}", converter)
+            _dump_argument(CallValue(f"the default of {whole}", value_type), parameter.default, None, 0)
+        return CallValue(f"the argument {parameter.name!r} of {self.title}", value_type)
 
     def _bind(self, args: Sequence[object], kwargs: Mapping[str, object]) -> list[object]:
         try:
@@ -123,3 +110,25 @@ class MethodJson:
         expected = str(maximum) if self._min_count == maximum else f"{self._min_count} to {maximum}"
         noun = "argument" if expected == "1" else "arguments"
         return Rejected(INVALID_CALL, f"{self.name}({names}) takes {expected} {noun}, but the call has {count}")
+
+
+def invalid_call_error(error: MisfitError | RecursionError, whole: str) -> Rejected:
+    fix = fix_of(error, "")
+    return Rejected(INVALID_CALL, describe(error, whole) + (fix and f": {fix}"))
+
+
+def _dump_argument(argument: CallValue, value: object, unset: UnsetFields | None, index: int) -> str:
+    try:
+        return argument.dump(value, unset, (index,))
+    except (MisfitError, RecursionError) as error:
+        fix = fix_of(error, "give a value of the annotated type")
+        raise TypeError(f"{describe(error, argument.name)}: {fix}") from None
+
+
+def _parse_reply(reply: bytes) -> tuple[object, UnsetFields | None]:
+    """Raises `MisfitError`."""
+    try:
+        tree, rest = parse_first_tree(reply.decode()) if reply else (None, "")
+        return tree, parse_unset_fields(parse_tree(rest)) if rest else None
+    except (ValueError, MisfitError):
+        raise MisfitError("is no JSON") from None

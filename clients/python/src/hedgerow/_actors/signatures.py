@@ -9,8 +9,9 @@ from types import SimpleNamespace
 from typing import Annotated, Any, get_args, get_origin
 
 from .._arguments import check_callable
-from .._states.annotations import UnknownNameError, converter_of, declaration_error
-from .._states.converters import Converter, MisfitError
+from .._states.annotations import ValueType, declaration_error, value_type_of
+from .._states.converters import MisfitError
+from .._states.hints import UnknownNameError, signature_of
 from .._states.json_text import describe
 from .._states.step import Step
 
@@ -22,11 +23,7 @@ def sender_signature(kind: type, function: Callable[..., object]) -> Signature:
     """The signature without `self` and the step. Raises TypeError."""
     title = f"{kind.__name__}.{function.__name__}"
     check_callable(**{title: function})
-    try:
-        signature = inspect.signature(function)
-    except NameError as error:  # from Python 3.14, this call evaluates the annotations
-        misfit = UnknownNameError(error.name)
-        raise declaration_error(describe(misfit, f"an annotation of {title}"), misfit) from None
+    signature = signature_of(function)
     parameters = list(signature.parameters.values())
     if len(parameters) < 2 or not _may_be_step(kind, function, parameters[1]):
         raise TypeError(f"{title} does not take the step: begin its parameters with self, step: hedgerow.Step")
@@ -41,20 +38,18 @@ def check_alarm_handler(kind: type, function: Any) -> None:
     try:
         if not inspect.isfunction(function):
             raise TypeError
-        inspect.signature(function).bind(None, None)
+        signature_of(function).bind(None, None)
     except TypeError:
         raise TypeError(f"{kind.__name__}.on_alarm has other parameters: take self, step: hedgerow.Step") from None
-    except NameError:  # from Python 3.14, for an annotation that only type checkers know
-        return
 
 
-def converter_for(kind: type, function: Callable[..., object], annotation: object, whole: str) -> Converter:
+def value_type_for(kind: type, function: Callable[..., object], annotation: object, whole: str) -> ValueType:
     """Raises TypeError, which names the parameter or result as `whole`."""
     try:
         annotation = _evaluate(kind, function, annotation)
         if _has_constraint(annotation):
             raise MisfitError("has a constraint of pydantic, which only a model checks: put the value into a model")
-        return converter_of(annotation)
+        return value_type_of(annotation)
     except MisfitError as misfit:
         raise declaration_error(describe(misfit, whole), misfit) from None
 
@@ -83,5 +78,10 @@ def _evaluate(kind: type, function: Callable[..., object], annotation: object) -
 def _has_constraint(annotation: object) -> bool:
     arguments = get_args(annotation)
     notes = arguments[1:] if get_origin(annotation) is Annotated else ()
-    is_constrained = any(type(note).__module__.startswith(_CONSTRAINT_PACKAGES) for note in notes)
-    return is_constrained or any(map(_has_constraint, arguments))
+    return any(map(_is_constraint, notes)) or any(map(_has_constraint, arguments))
+
+
+def _is_constraint(note: Any) -> bool:
+    """The name of a union's tag is none, since the converter finds the tag itself."""
+    names_tag = isinstance(getattr(note, "discriminator", None), str) and not getattr(note, "metadata", None)
+    return type(note).__module__.startswith(_CONSTRAINT_PACKAGES) and not names_tag

@@ -259,7 +259,9 @@ class AttachedProcess:
             return
         if attachment.is_stream_open:
             self._outages.end_outage()
-        self._was_complete = self._was_complete or not (unserved or any(self._roles.unsupported_errors(attachment.node)))
+        self._was_complete = self._was_complete or not (
+            unserved or any(self._roles.unsupported_errors(attachment.node))
+        )
         if unserved == self._unserved:
             return
         self._unserved = unserved

@@ -1,46 +1,62 @@
-"""Builds the converter of a state's type from its annotations."""
+"""Builds the converter of a type from its annotations."""
 
 import base64
 import dataclasses
-import inspect
-import itertools
-import re
-import typing
 from collections import abc
-from datetime import date, datetime
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from operator import attrgetter
 from types import UnionType
-from typing import Annotated, Any, Final, Literal, NewType, Union, get_args, get_origin
+from typing import Any, Literal, NamedTuple, Union, get_args
 from uuid import UUID
 
 from .converters import (
     SCALARS,
+    AbstractConverter,
     AnyConverter,
     ChoiceConverter,
     CollectionConverter,
     Converter,
-    DatetimeConverter,
     DictConverter,
     ListConverter,
     MisfitError,
     ParsedConverter,
     ScalarConverter,
     TupleConverter,
-    UnionConverter,
     is_model,
+    tree_of_choice,
 )
-from .record_converters import DataclassConverter, ModelConverter
+from .hints import (
+    UnknownNameError,
+    aliased_type,
+    bare_type,
+    class_of,
+    field_types,
+    is_alias,
+    is_dataclass,
+    is_named_tuple,
+    is_required_key,
+    is_typed_dict,
+    literal_values,
+    signature_of,
+)
+from .model_converter import ModelConverter
+from .record_converters import DataclassConverter, FieldsConverter, TypedDictConverter
+from .time_converters import ClockConverter, DurationConverter
+from .union_converters import union_of
 
 _TYPES_FIX = "use dataclasses, list, dict, set, tuple, enums, str, int, float, bool, bytes, datetime or None"
+_SECRET_FIX = "declare it as str or bytes, since the JSON must hold its value"
 _ANY = AnyConverter()
 _SIMPLE_CONVERTERS: dict[object, Converter] = {
     **{kind: ScalarConverter(kind) for kind in SCALARS},
     None: ScalarConverter(type(None)),
     Any: _ANY,
     object: _ANY,
-    datetime: DatetimeConverter(),
+    datetime: ClockConverter(datetime),
+    time: ClockConverter(time),
+    timedelta: DurationConverter(),
     date: ParsedConverter(date, [str], date.fromisoformat, date.isoformat),
     Decimal: ParsedConverter(Decimal, [str], Decimal, str),
     UUID: ParsedConverter(UUID, [str], UUID, str),
@@ -50,12 +66,10 @@ _SIMPLE_CONVERTERS: dict[object, Converter] = {
 }
 
 
-class UnknownNameError(MisfitError):
-    """An annotation has a name that is not defined, or not yet."""
-
-    def __init__(self, name: object, *path: object) -> None:
-        fix = "define or import it at the top of the module, outside `if TYPE_CHECKING`"
-        super().__init__(f"has the type {name}, which is unknown at run time: {fix}", *path)
+class ValueType(NamedTuple):
+    converter: Converter
+    has_models: bool
+    """Whether a value may hold one of pydantic's models."""
 
 
 class UnknownTypeError(TypeError):
@@ -66,87 +80,111 @@ def declaration_error(message: str, cause: MisfitError) -> TypeError:
     return UnknownTypeError(message) if isinstance(cause, UnknownNameError) else TypeError(message)
 
 
-def converter_of(annotation: object) -> Converter:
+def value_type_of(annotation: object) -> ValueType:
     """Raises `MisfitError` for an unsupported type. Its `problem` ends with the fix."""
-    return _ConverterBuilder().build(annotation)
+    builder = _ConverterBuilder()
+    return ValueType(builder.build(annotation), builder.has_models)
 
 
 class _ConverterBuilder:
     def __init__(self) -> None:
-        self._dataclasses: dict[type, DataclassConverter] = {}
-        self._open_aliases: list[object] = []
+        self.has_models = False
+        self._records: list[tuple[object, Converter]] = []
+        """With their annotations, which may have no hash."""
+        self._open_types: list[object] = []
+        """The aliases and NamedTuples that are being built, since the last record."""
 
     def build(self, annotation: Any) -> Converter:
-        origin, arguments = get_origin(annotation) or annotation, get_args(annotation)
-        if origin in (Annotated, Final) and arguments:
-            return self.build(arguments[0])
-        if isinstance(annotation, NewType):
-            return self.build(annotation.__supertype__)
-        if type(annotation).__name__ == "TypeAliasType":  # the statement `type` of Python 3.12
-            return self._build_alias(annotation)
+        annotation = bare_type(annotation)
+        origin, arguments = class_of(annotation), get_args(annotation)
+        if is_alias(annotation):
+            return self._build_inside(annotation, [aliased_type(annotation)])[0]
         if origin in (Union, UnionType):
-            return _union_of([self.build(each) for each in arguments])
+            return union_of([self.build(each) for each in arguments])
         if origin is Literal:
-            return _choice_of(arguments)
-        if origin in (list, abc.Sequence, abc.MutableSequence):
-            return ListConverter(self.build(arguments[0]) if arguments else _ANY)
-        if origin in (dict, abc.Mapping, abc.MutableMapping):
+            return ChoiceConverter(arguments)
+        if origin in (list, abc.MutableSequence, abc.Sequence, abc.Collection, abc.Iterable):
+            items = ListConverter(self.build(arguments[0]) if arguments else _ANY)
+            return items if origin in (list, abc.MutableSequence) else AbstractConverter(abc.Sequence, list, items)
+        if origin in (dict, abc.MutableMapping, abc.Mapping):
             key, item = arguments or (str, Any)
-            return _dict_of(self.build(str if key is Any else key), self.build(item))
+            entries = _dict_of(self.build(str if bare_type(key) is Any else key), self.build(item))
+            return AbstractConverter(abc.Mapping, dict, entries) if origin is abc.Mapping else entries
         if origin is tuple and arguments and arguments[-1] is not ...:
             return TupleConverter([self.build(each) for each in arguments])
-        if origin in (tuple, set, frozenset):
-            return _collection_of(origin, self.build(arguments[0]) if arguments else _ANY)
+        if origin in (tuple, set, frozenset, abc.Set):
+            item = self.build(arguments[0]) if arguments else _ANY
+            if origin is abc.Set:
+                return AbstractConverter(abc.Set, frozenset, _collection_of(frozenset, item))
+            return _collection_of(origin, item)
+        if is_dataclass(origin) or is_typed_dict(origin):
+            known = [converter for each, converter in self._records if each == annotation]
+            return known[0] if known else self._build_record(annotation)
+        if is_named_tuple(origin):
+            types = field_types(annotation)
+            return TupleConverter(self._build_inside(annotation, [types.get(n, Any) for n in origin._fields]), origin)
         return self._build_class(annotation)
 
     def _build_class(self, kind: Any) -> Converter:
         if isinstance(kind, abc.Hashable) and kind in _SIMPLE_CONVERTERS:
             return _SIMPLE_CONVERTERS[kind]
         if is_model(kind):
-            _complete_model(kind)
-            return ModelConverter(kind)
+            return self._build_model(kind)
         if isinstance(kind, type) and issubclass(kind, Enum):
-            return ParsedConverter(kind, _scalar_types_of([each.value for each in kind]), kind, attrgetter("value"))
-        if isinstance(kind, type) and dataclasses.is_dataclass(kind):
-            return self._dataclasses.get(kind) or self._build_dataclass(kind)
+            return ParsedConverter(kind, {type(tree_of_choice(each)) for each in kind}, kind, attrgetter("value"))
         name = kind.__name__ if isinstance(kind, type) else repr(kind)
-        raise MisfitError(f"has the type {name}, which has no JSON: {_TYPES_FIX}")
+        fix = _SECRET_FIX if hasattr(kind, "get_secret_value") else _TYPES_FIX
+        raise MisfitError(f"has the type {name}, which has no JSON: {fix}")
 
-    def _build_dataclass(self, kind: type) -> Converter:
-        self._dataclasses[kind] = converter = DataclassConverter(kind)
-        fields, annotations = dataclasses.fields(kind), _annotations_of(kind)
-        try:
-            inspect.signature(kind).bind(**{field.name: None for field in fields if field.init})
-        except TypeError as error:
-            problem = f"has the type {kind.__name__}, whose constructor does not take its fields ({error})"
-            raise MisfitError(f"{problem}: remove its own __init__, and give each InitVar a default") from None
-        for field in fields:
+    def _build_model(self, kind: Any) -> Converter:
+        _complete_model(kind)
+        self.has_models, converter = True, ModelConverter(kind)
+        if converter.json_types == {dict}:
+            fields = kind.model_fields.items()
+            converter.tags = _tags_of({field.serialization_alias or name: field.annotation for name, field in fields})
+        return converter
+
+    def _build_record(self, annotation: object) -> Converter:
+        kind, types = class_of(annotation), field_types(annotation)
+        converter: FieldsConverter
+        if is_typed_dict(kind):
+            converter = TypedDictConverter(kind, [name for name in types if is_required_key(kind, name, types[name])])
+        else:
+            _check_constructor(kind)
+            converter = DataclassConverter(kind)
+            types = {field.name: types[field.name] for field in dataclasses.fields(kind)}
+        converter.tags = _tags_of(types)
+        self._records.append((annotation, converter))
+        outer, self._open_types = self._open_types, []
+        for name, each in types.items():
             try:
-                converter.fields[field.name] = self.build(annotations[field.name])
+                converter.fields[name] = self.build(each)
             except MisfitError as misfit:
-                misfit.inside(field.name)
+                misfit.inside(name)
                 raise
+        self._open_types = outer
         return converter
 
-    def _build_alias(self, alias: Any) -> Converter:
-        if alias in self._open_aliases:
-            raise MisfitError(f"has the type {alias}, which contains itself: name a dataclass there, or Any")
-        self._open_aliases.append(alias)
-        converter = self.build(alias.__value__)
-        self._open_aliases.pop()
-        return converter
+    def _build_inside(self, outer: Any, annotations: abc.Iterable[object]) -> list[Converter]:
+        if outer in self._open_types:
+            raise MisfitError(f"has the type {outer.__name__}, which contains itself: name a dataclass there, or Any")
+        self._open_types.append(outer)
+        converters = [self.build(each) for each in annotations]
+        self._open_types.pop()
+        return converters
 
 
-def _annotations_of(kind: type) -> dict[str, Any]:
-    """Evaluates the annotations that are texts, as with `from __future__ import annotations`."""
+def _check_constructor(kind: type) -> None:
     try:
-        try:
-            return typing.get_type_hints(kind)
-        except NameError:  # a class inside a function may name itself
-            return typing.get_type_hints(kind, localns={kind.__name__: kind})
-    except NameError as error:
-        names = [each.name for each in dataclasses.fields(kind) if error.name in re.findall(r"\w+", str(each.type))]
-        raise UnknownNameError(error.name, *names[:1]) from None
+        signature_of(kind).bind(**{field.name: None for field in dataclasses.fields(kind) if field.init})
+    except TypeError as error:
+        problem = f"has the type {kind.__name__}, whose constructor does not take its fields ({error})"
+        raise MisfitError(f"{problem}: remove its own __init__, and give each InitVar a default") from None
+
+
+def _tags_of(types: abc.Mapping[str, object]) -> dict[str, set[object]]:
+    trees = {name: [getattr(value, "value", value) for value in literal_values(each)] for name, each in types.items()}
+    return {name: set(each) for name, each in trees.items() if each and SCALARS.issuperset(map(type, each))}
 
 
 def _complete_model(kind: Any) -> None:
@@ -155,19 +193,6 @@ def _complete_model(kind: Any) -> None:
         kind.model_rebuild(_parent_namespace_depth=0)
     except NameError as error:
         raise UnknownNameError(error.name) from None
-
-
-def _scalar_types_of(values: abc.Iterable[object]) -> set[type]:
-    kinds = {type(value) for value in values}
-    if not kinds <= SCALARS:
-        raise MisfitError("has a choice without JSON: give each choice a str or an int as its value")
-    return kinds
-
-
-def _choice_of(values: abc.Sequence[object]) -> Converter:
-    trees = [value.value if isinstance(value, Enum) else value for value in values]
-    _scalar_types_of(trees)
-    return ChoiceConverter(f"Literal[{', '.join(map(repr, values))}]", list(zip(trees, values, strict=True)))
 
 
 def _dict_of(key: Converter, item: Converter) -> Converter:
@@ -180,13 +205,3 @@ def _collection_of(kind: type, item: Converter) -> Converter:
     if kind is not tuple and not item.json_types <= SCALARS:
         raise MisfitError("is a set whose items may be lists or objects: use a list, or a type such as set[str]")
     return CollectionConverter(kind, item)
-
-
-def _union_of(members: abc.Sequence[Converter]) -> Converter:
-    if _ANY in members:
-        return _ANY
-    for first, second in itertools.combinations(members, 2):
-        if first.json_types & second.json_types and not (first.plain and second.plain):
-            problem = f"is {first.name} or {second.name}, which JSON cannot tell apart"
-            raise MisfitError(f"{problem}: give each its own optional field")
-    return UnionConverter(members)

@@ -5,10 +5,12 @@ Both directions check each value, and copy each list and dict. So a handler cann
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence
-from datetime import datetime, timezone
+from enum import Enum
 from itertools import chain
 from types import NoneType
 from typing import Any, Self
+
+from .alterations import Alteration
 
 SCALARS = frozenset({NoneType, bool, int, float, str})
 
@@ -24,10 +26,12 @@ _MIN_FLAT_ITEMS = 8
 class MisfitError(Exception):
     """A value does not fit its type. The error never has the value, which may be secret."""
 
-    def __init__(self, problem: str, *path: object) -> None:
+    def __init__(self, problem: str, *path: object, fix: str | None = None) -> None:
         self.problem = problem
         """Follows the field's name, as in "is set, not list"."""
         self.path = path
+        self.fix = fix
+        """Takes the place of the usual fix for a value that does not fit."""
 
     def inside(self, name: object) -> Self:
         self.path = (name, *self.path)
@@ -46,6 +50,8 @@ class Decoding:
     """Whether encoding the state would give the same tree, with the same order. That saves one encoding."""
     may_have_defaults = False
     """Whether a field may have got its default. A default may be one object for all keys, such as a module's list."""
+    alterations: list[Alteration] | None = None
+    """Collects what an argument or result loses. None for a state, which keeps those parts stored."""
 
 
 class Encoding:
@@ -57,6 +63,8 @@ class Encoding:
     def __init__(self) -> None:
         self.copies: dict[int, object] = {}
         """The objects that the encoding has decoded again as a check, by the `id` of their originals."""
+        self.abstract: set[int] = set()
+        """The `id` of each container whose annotation lets it return as another class, as `Sequence` does."""
 
 
 class Converter(ABC):
@@ -120,11 +128,20 @@ class ScalarConverter(Converter):
         raise self.misfit_error(value)
 
 
+def tree_of_choice(value: object) -> object:
+    """The JSON of a member of an enum, or of a value of a `Literal`."""
+    if type(tree := value.value if isinstance(value, Enum) else value) not in SCALARS:
+        raise MisfitError("has a choice without JSON: give each choice a str or an int as its value")
+    return tree
+
+
 class ChoiceConverter(Converter):
     """A `Literal`."""
 
-    def __init__(self, name: str, trees_and_values: Sequence[tuple[object, object]]) -> None:
-        self.name = name
+    def __init__(self, values: Sequence[object]) -> None:
+        trees_and_values = [(tree_of_choice(value), value) for value in values]
+        self.name = f"Literal[{', '.join(map(repr, values))}]"
+        self.values = values
         self.json_types = frozenset(type(tree) for tree, _ in trees_and_values)
         # The keys have the type, since True == 1.
         self._values = {(type(tree), tree): value for tree, value in trees_and_values}
@@ -174,20 +191,6 @@ class ParsedConverter(Converter):
             encoding.may_differ = True
             return self._dump(value)
         raise self.misfit_error(value)
-
-
-class DatetimeConverter(ParsedConverter):
-    """The text has the time's offset, but neither its zone nor its fold."""
-
-    def __init__(self) -> None:
-        super().__init__(datetime, [str], datetime.fromisoformat, datetime.isoformat)
-
-    def encode(self, value: Any, encoding: Encoding) -> Any:
-        if not isinstance(value, datetime):
-            raise self.misfit_error(value)
-        if value.fold or not isinstance(value.tzinfo, timezone | None) or type(value) is not self._kind:
-            encoding.may_differ = True
-        return self._dump(value)
 
 
 class ListConverter(Converter):
@@ -254,19 +257,21 @@ class CollectionConverter(Converter):
 
 
 class TupleConverter(Converter):
-    """A tuple with a type for each position."""
+    """A tuple with a type for each position, or a NamedTuple."""
 
     json_types = frozenset({list})
 
-    def __init__(self, items: Sequence[Converter]) -> None:
-        self.name = f"a tuple of {len(items)} items"
+    def __init__(self, items: Sequence[Converter], kind: Any = tuple) -> None:
+        self.name = f"a tuple of {len(items)} items" if kind is tuple else kind.__name__
         self._items = items
+        self._kind = kind
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
-        return tuple(self._convert(tree, list, lambda converter, item: converter.decode(item, decoding)))
+        items = self._convert(tree, list, lambda converter, item: converter.decode(item, decoding))
+        return tuple.__new__(self._kind, items)
 
     def encode(self, value: Any, encoding: Encoding) -> Any:
-        return self._convert(value, tuple, lambda converter, item: converter.encode(item, encoding))
+        return self._convert(value, self._kind, lambda converter, item: converter.encode(item, encoding))
 
     def _convert(self, given: Any, kind: type[Any], convert: Callable[[Converter, object], object]) -> list[object]:
         if type(given) is not kind:
@@ -384,30 +389,23 @@ class AnyConverter(Converter):
         return trees if trees and _TEXT.issuperset(map(type, chain.from_iterable(trees))) else None
 
 
-class UnionConverter(Converter):
-    """A JSON value fits at most one member, or is a number for int and float."""
+class AbstractConverter(Converter):
+    """A type such as `Sequence`. It takes a value of any class that it `accepts`, and gives one of the class `kind`."""
 
-    def __init__(self, members: Sequence[Converter]) -> None:
-        self.name = " | ".join(member.name for member in members)
-        self.json_types = frozenset().union(*(member.json_types for member in members))
-        self.plain = frozenset().union(*(member.plain for member in members))
-        self._members = members
-        self._by_json_type = {kind: member for member in members for kind in member.json_types}
+    def __init__(self, accepts: type, kind: type, concrete: Converter) -> None:
+        self.name = accepts.__name__
+        self.json_types = concrete.json_types
+        self._accepts = accepts
+        self._kind = kind
+        self._concrete = concrete
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
-        if type(tree) in self.plain:
-            return tree
-        if member := self._by_json_type.get(type(tree)):
-            return member.decode(tree, decoding)
-        raise self.misfit_error(tree)
+        return self._concrete.decode(tree, decoding)
 
     def encode(self, value: Any, encoding: Encoding) -> Any:
-        if type(value) in self.plain:
-            return value
-        for member in self._members:
-            try:
-                return member.encode(value, encoding)
-            except MisfitError as misfit:
-                if misfit.path:  # this is the value's member, and a part of the value does not fit
-                    raise
-        raise self.misfit_error(value)
+        if type(value) is self._kind:
+            return self._concrete.encode(value, encoding)
+        if not isinstance(value, self._accepts) or isinstance(value, str | bytes | bytearray | memoryview):
+            raise self.misfit_error(value)
+        encoding.abstract.add(id(value))
+        return self._concrete.encode(self._kind(value), encoding)

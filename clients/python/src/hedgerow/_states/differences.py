@@ -2,7 +2,7 @@
 
 import dataclasses
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from datetime import UTC, date, datetime
 from functools import cached_property
 from itertools import chain
@@ -32,6 +32,7 @@ class Difference(NamedTuple):
     path: Path
     field: object
     """The last name in `path` that a class declares. The other names may be data."""
+    value: object = None
 
     @property
     def problem(self) -> str:
@@ -46,26 +47,40 @@ def differences_after(converter: Converter, value: object, tree: object, encodin
     copy = encoding.copies.get(id(value), _MISSING)
     if copy is _MISSING:
         copy = converter.decode(tree, Decoding())
-    return () if are_surely_same([value], [copy]) else differences(value, copy)
+    return () if are_surely_same([value], [copy]) else differences(value, copy, encoding.abstract)
 
 
-def differences(value: Any, copy: Any, path: Path = (), field: object = None) -> Iterator[Difference]:
+def differences(
+    value: Any, copy: Any, abstract: Container[int] = (), path: Path = (), field: object = None
+) -> Iterator[Difference]:
+    """`abstract` has the `id` of each container that may return as another class."""
+    if id(value) in abstract:
+        value = _in_class_of(copy, value)
     kind = type(value)
     if isinstance(value, datetime) and isinstance(copy, datetime):
         if found := _difference_of_times(value, copy):
             yield Difference(found, path, field)
     elif kind is type(copy) and (is_model(kind) or dataclasses.is_dataclass(kind)):
-        yield from _differences_of_records(value, copy, path)
+        yield from _differences_of_records(value, copy, abstract, path)
     elif (parts := _paired_parts(value, copy)) is not None:
         if kind is not type(copy) or (kind is deque and value.maxlen != copy.maxlen):
             yield Difference("type", path, field)
         for name, part, copied in parts:
             if type(part) is not type(copied) or type(part) not in SCALARS or part != copied:
-                yield from differences(part, copied, (*path, name), field)
+                yield from differences(part, copied, abstract, (*path, name), field)
     elif value != copy:
-        yield Difference("value", path, field)
+        yield Difference("value", path, field, value)
     elif not _is_same_class(value, copy):
         yield Difference("type", path, field)
+
+
+def is_derived_attribute(kind: type, name: str) -> bool:
+    """Recognizes a cache, and the attribute that the call `Page[Item](...)` of a generic class sets."""
+    return name == "__orig_class__" or isinstance(getattr(kind, name, None), cached_property)
+
+
+def _in_class_of(copy: Any, container: object) -> object:
+    return type(copy)(container) if type(copy) in (list, dict, set, frozenset) else container
 
 
 def _difference_of_times(time: datetime, copy: datetime) -> Kind | None:
@@ -107,7 +122,7 @@ def _paired_parts(value: Any, copy: Any) -> Iterable[tuple[object, object, objec
     return [*((index, *pair) for index, pair in enumerate(pairs)), *items]
 
 
-def _differences_of_records(record: Any, copy: Any, path: Path) -> Iterator[Difference]:
+def _differences_of_records(record: Any, copy: Any, abstract: Container[int], path: Path) -> Iterator[Difference]:
     kind = type(record)
     fields = getattr(kind, "__dataclass_fields__", None) or kind.model_fields
     copied = _attributes_of(copy)
@@ -116,8 +131,8 @@ def _differences_of_records(record: Any, copy: Any, path: Path) -> Iterator[Diff
         if type(part) is type(other) and type(part) in SCALARS and part == other:
             continue
         if name in fields or name in (getattr(record, "__pydantic_extra__", None) or ()):
-            yield from differences(part, other, (*path, name), name)
-        elif isinstance(getattr(kind, name, None), cached_property):
+            yield from differences(part, other, abstract, (*path, name), name)
+        elif is_derived_attribute(kind, name):
             continue
         elif other is _MISSING or _is_other_data(part, other):
             yield Difference("attribute", (*path, name), name)

@@ -1,6 +1,7 @@
-"""Warns once of each field of a prefix that a step does not see as it was stored."""
+"""Warns once of each field that a step does not see as it was stored or sent."""
 
 from .._log import logger
+from .alterations import Alteration
 from .differences import Difference
 from .json_text import Path, name_of
 
@@ -25,15 +26,21 @@ class FieldWarnings:
 
     def warn_of_changing_default(self, key: str, difference: Difference) -> None:
         if self._is_first("default", difference.field):
-            problem = "gets a new default in each step, until a step changes the state"
+            problem = "gets a new default in each step, until a step stores the state"
             fix = "give it a constant default, and set it in a step"
             logger.warning("in the state of %r, the field %s %s: %s", key, name_of(difference.path), problem, fix)
 
     def warn_of_difference(self, whole: str, difference: Difference) -> None:
         """`whole` names the value that has the field."""
         if self._is_first(difference.kind, difference.field):
-            subject = f"in {whole}, the field {name_of(difference.path)}" if difference.path else whole
-            logger.warning("%s %s", subject, difference.problem)
+            logger.warning("%s %s", _subject_of(whole, difference.path), difference.problem)
+
+    def warn_of_alteration(self, whole: str, alteration: Alteration, tree: object) -> None:
+        """`whole` names the value that was decoded from `tree`."""
+        if self._is_first("altered", (alteration.problem, alteration.subject)):
+            logger.warning(
+                "%s %s: %s", _subject_of(whole, alteration.path_in(tree)), alteration.problem, alteration.fix
+            )
 
     def _is_first(self, kind: str, field: object) -> bool:
         warned = self._warned.setdefault(kind, set())
@@ -41,3 +48,7 @@ class FieldWarnings:
             return False
         warned.add(field)
         return True
+
+
+def _subject_of(whole: str, path: Path) -> str:
+    return f"in {whole}, the field {name_of(path)}" if path else whole

@@ -20,8 +20,16 @@ def _refuse_constant(_: str) -> NoReturn:
     raise ValueError("JSON has no NaN and no infinity")
 
 
-parse_tree = json.JSONDecoder(parse_constant=_refuse_constant).decode
+_DECODER = json.JSONDecoder(parse_constant=_refuse_constant)
+parse_tree = _DECODER.decode
 """Raises ValueError."""
+
+
+def parse_first_tree(text: str) -> tuple[Any, str]:
+    """Returns the first JSON value of the text, and the rest. Raises ValueError."""
+    text = text.strip()
+    tree, end = _DECODER.raw_decode(text)
+    return tree, text[end:]
 
 
 def parse_object(text: str) -> dict[str, Any]:
@@ -61,6 +69,10 @@ def _check_scalars(tree: object, path: Path = ()) -> None:
 
 def name_of(path: Sequence[object]) -> str:
     return repr(".".join(map(str, path))[:_MAX_PATH_LENGTH])
+
+
+def fix_of(error: MisfitError | RecursionError, usual: str) -> str:
+    return (error.fix if isinstance(error, MisfitError) else None) or usual
 
 
 def describe(error: MisfitError | RecursionError, whole: str | None = None) -> str:

@@ -41,7 +41,7 @@ class KeyState(Generic[State, Event]):
 
     Args:
         state_type: A dataclass or pydantic model whose fields have defaults, or `dict`. A key without a state gets the
-            defaults, and so do the fields that a stored state lacks.
+            defaults, and so do the fields that a stored state lacks. A step stores those that vary, as `uuid4` does.
         on_message: Handles a message of `send_to_owner`, and returns the reply. Raise `Rejected` to refuse the message.
         on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.

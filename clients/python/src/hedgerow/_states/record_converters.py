@@ -1,27 +1,108 @@
-"""The converters of classes with named fields: dataclasses and pydantic's models."""
+"""The converters of classes with named fields: dataclasses and TypedDicts."""
 
 import dataclasses
-import json
-from collections.abc import Callable, Collection, Mapping
-from functools import cached_property
+from collections.abc import Collection, Iterable, Mapping
 from operator import itemgetter
 from typing import Any
 
+from .alterations import add_subject, misspelling, twin_of, unknown_field_alterations
 from .converters import Converter, Decoding, Encoding, MisfitError
-from .differences import differences
-from .json_text import dump_tree
+from .differences import is_derived_attribute
 
 
-class DataclassConverter(Converter):
+def misspelling_error(unknown: str, *missing: Any) -> MisfitError:
+    """`missing` is the path of the field that `unknown` was meant to be."""
+    alteration = misspelling(None, unknown, missing[-1])
+    return MisfitError(alteration.problem, *missing, fix=alteration.fix)
+
+
+def missing_field_error(name: str, others: Iterable[object]) -> MisfitError:
+    twin = twin_of(name, (each for each in others if isinstance(each, str)))
+    return MisfitError("is missing, and has no default", name) if twin is None else misspelling_error(twin, name)
+
+
+class RecordConverter(Converter):
     json_types = frozenset({dict})
 
-    def __init__(self, kind: type) -> None:
-        fields = dataclasses.fields(kind)
+    def __init__(self, kind: Any) -> None:
         self.name = kind.__name__
+        self.kind = kind
+        self.tags: dict[str, set[object]] = {}
+        """The JSON values of each `Literal` field. They tell the members of a union apart."""
+
+
+class FieldsConverter(RecordConverter):
+    """A record whose fields have converters of their own."""
+
+    def __init__(self, kind: type, required: list[str]) -> None:
+        super().__init__(kind)
         self.fields: dict[str, Converter] = {}
         """The creator adds them afterwards, since a field may have this class itself."""
-        self.required = [field.name for field in fields if field.init and not _has_default(field)]
-        self._kind = kind
+        self.required = required
+
+    def _check_names(self, tree: dict[str, Any], decoding: Decoding) -> None:
+        self._check_required(tree)
+        if decoding.alterations is not None and not tree.keys() <= self.fields.keys():
+            unknown = [name for name in tree if name not in self.fields]
+            missing = [name for name in self.fields if name not in tree]
+            decoding.alterations += unknown_field_alterations(self.name, tree, unknown, missing)
+
+    def _check_required(self, given: dict[str, Any]) -> None:
+        for name in self.required:
+            if name not in given:
+                raise missing_field_error(name, [each for each in given if each not in self.fields])
+
+    def _decode_in_place(self, values: dict[str, Any], decoding: Decoding) -> None:
+        fields = self.fields
+        try:
+            for name, value in values.items():
+                if type(value) not in fields[name].plain:
+                    values[name] = fields[name].decode(value, decoding)
+                    if decoding.alterations:
+                        add_subject(decoding.alterations, (self.name, name))
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+
+    def _encode_in_place(self, tree: dict[str, Any], encoding: Encoding) -> None:
+        fields = self.fields
+        try:
+            for name, item in tree.items():
+                if type(item) not in fields[name].plain:
+                    tree[name] = fields[name].encode(item, encoding)
+        except MisfitError as misfit:
+            misfit.inside(name)
+            raise
+
+
+class TypedDictConverter(FieldsConverter):
+    """An absent key stays absent, and the keys keep their order."""
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        if type(tree) is not dict:
+            raise self.misfit_error(tree)
+        self._check_names(tree, decoding)
+        values = {name: value for name, value in tree.items() if name in self.fields}
+        if len(values) < len(tree):
+            decoding.is_exact = False
+        self._decode_in_place(values, decoding)
+        return values
+
+    def encode(self, value: Any, encoding: Encoding) -> Any:
+        if type(value) is not dict:
+            raise self.misfit_error(value)
+        self._check_required(value)
+        for name in value:
+            if name not in self.fields:
+                raise MisfitError(f"has no annotation in {self.name}, so it would be lost", name)
+        self._encode_in_place(tree := value.copy(), encoding)
+        return tree
+
+
+class DataclassConverter(FieldsConverter):
+    def __init__(self, kind: type) -> None:
+        fields = dataclasses.fields(kind)
+        super().__init__(kind, [field.name for field in fields if field.init and not _has_default(field)])
         self._names = tuple(field.name for field in fields)
         self._assigned = [field.name for field in fields if not field.init]
         self._runs_own_code = hasattr(kind, "__post_init__") or hasattr(kind, "__pydantic_validator__")
@@ -34,34 +115,21 @@ class DataclassConverter(Converter):
             values = tree.copy()
         else:
             decoding.is_exact = False
-            values = self._known_fields(tree)
+            self._check_names(tree, decoding)
+            values = {name: tree[name] for name in self._names if name in tree}
             decoding.may_have_defaults |= len(values) < len(self._names)
-        fields = self.fields
+        self._decode_in_place(values, decoding)
         try:
-            for name, value in values.items():
-                if type(value) not in fields[name].plain:
-                    values[name] = fields[name].decode(value, decoding)
-        except MisfitError as misfit:
-            misfit.inside(name)
-            raise
-        try:
-            return self._construct(values) if self._assigned else self._kind(**values)
+            return self._construct(values) if self._assigned else self.kind(**values)
         except Exception as error:
             raise MisfitError(f"makes the constructor of {self.name} raise {type(error).__name__}") from None
 
     def encode(self, value: Any, encoding: Encoding) -> Any:
-        if type(value) is not self._kind:
+        if type(value) is not self.kind:
             raise self.misfit_error(value)
         attributes = getattr(value, "__dict__", {})
         tree = attributes.copy() if tuple(attributes) == self._names else self._read_fields(value, attributes, encoding)
-        fields = self.fields
-        try:
-            for name, item in tree.items():
-                if type(item) not in fields[name].plain:
-                    tree[name] = fields[name].encode(item, encoding)
-        except MisfitError as misfit:
-            misfit.inside(name)
-            raise
+        self._encode_in_place(tree, encoding)
         if self._runs_own_code:  # a stored state that the constructor refuses would fail each later step
             encoding.may_differ, encoding.copies[id(value)] = True, self.decode(tree, Decoding())
         return tree
@@ -69,11 +137,11 @@ class DataclassConverter(Converter):
     def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:
         if not ({dict}.issuperset(map(type, trees)) and self._are_flat(trees)):
             return None
-        kind = self._kind
+        kind = self.kind
         return [kind(**tree) for tree in trees]
 
     def encode_flat(self, values: Collection[Any]) -> list[Any] | None:
-        if not {self._kind}.issuperset(map(type, values)):
+        if not {self.kind}.issuperset(map(type, values)):
             return None
         trees = [getattr(value, "__dict__", {}).copy() for value in values]
         return trees if self._are_flat(trees) else None
@@ -88,22 +156,16 @@ class DataclassConverter(Converter):
             )
         )
 
-    def _known_fields(self, tree: Mapping[str, object]) -> dict[str, object]:
-        for name in self.required:
-            if name not in tree:
-                raise MisfitError("is missing, and has no default", name)
-        return {name: tree[name] for name in self._names if name in tree}
-
     def _construct(self, values: dict[str, object]) -> object:
         assigned = {name: values.pop(name) for name in self._assigned if name in values}
-        instance = self._kind(**values)
+        instance = self.kind(**values)
         for name, value in assigned.items():
             object.__setattr__(instance, name, value)  # the class may be frozen
         return instance
 
     def _read_fields(self, instance: object, attributes: Mapping[str, object], encoding: Encoding) -> dict[str, object]:
         for name in attributes.keys() - self._names:
-            if isinstance(getattr(self._kind, name, None), cached_property):
+            if is_derived_attribute(self.kind, name):
                 continue
             if not name.startswith("_") and not self._runs_own_code:
                 raise MisfitError(f"has no annotation in {self.name}, so it would be lost", name)
@@ -116,56 +178,3 @@ class DataclassConverter(Converter):
 
 def _has_default(field: dataclasses.Field[Any]) -> bool:
     return field.default is not dataclasses.MISSING or field.default_factory is not dataclasses.MISSING
-
-
-class ModelConverter(Converter):
-    """The model validates and serializes itself. Pydantic's errors quote values, so none of them is passed on."""
-
-    def __init__(self, kind: Any) -> None:
-        self.name = kind.__name__
-        is_root_model = getattr(kind, "__pydantic_root_model__", False)
-        self.json_types = frozenset({dict, list, str, int, float, bool} if is_root_model else {dict})
-        self._kind = kind
-
-    def decode(self, tree: Any, decoding: Decoding) -> Any:
-        text = dump_tree(tree)
-        model = self._validate(text)
-        if self._dump(model) != text:
-            decoding.is_exact, decoding.may_have_defaults = False, True
-        return model
-
-    def encode(self, value: Any, encoding: Encoding) -> Any:
-        if type(value) is not self._kind:
-            raise self.misfit_error(value)
-        text = self._dump(value)
-        # Pydantic checks no assignment, and writes NaN as null and a secret as stars.
-        if value != (copy := self._validate(text)):
-            for difference in differences(value, copy):
-                if difference.kind == "value":
-                    raise MisfitError("would be read back as another value", *difference.path)
-        encoding.may_differ, encoding.copies[id(value)] = True, copy
-        return json.loads(text)
-
-    def _validate(self, text: str) -> Any:
-        try:
-            return self._kind.model_validate_json(text)
-        except ValueError as error:
-            list_errors: Callable[[], list[Any]] = getattr(error, "errors", list)
-            first = next(iter(list_errors()), {"type": type(error).__name__, "loc": ()})
-            raise MisfitError(f"fails pydantic's check {first['type']!r}", *first["loc"]) from None
-
-    def _dump(self, model: Any) -> str:
-        text = _json_of(model)
-        if text is None:
-            names = [name for name, _ in model if _json_of(model, {name}) is None]
-            raise MisfitError("has a value that pydantic cannot write as JSON", *names[:1])
-        return text
-
-
-def _json_of(model: Any, fields: set[str] | None = None) -> str | None:
-    """None if a value cannot be serialized."""
-    try:
-        text: str = model.model_dump_json(include=fields, by_alias=True, round_trip=True, warnings=False)
-    except ValueError:
-        return None
-    return text

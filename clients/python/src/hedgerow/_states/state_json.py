@@ -1,16 +1,17 @@
 """The JSON of the states of one type."""
 
-import dataclasses
 from functools import partial
-from typing import Any, NamedTuple, get_origin
+from typing import Any, NamedTuple
 
-from .annotations import converter_of, declaration_error
+from .annotations import declaration_error, value_type_of
 from .converters import Decoding, Encoding, MisfitError, is_model
-from .differences import differences, differences_after
+from .differences import differences_after
 from .field_warnings import FieldWarnings
-from .json_text import describe, dump_tree, name_of, parse_object, text_of
-from .record_converters import DataclassConverter
+from .hints import class_of, is_dataclass, is_typed_dict
+from .json_text import describe, dump_tree, fix_of, name_of, parse_object, text_of
+from .record_converters import FieldsConverter
 from .unknown_fields import FieldMerger, Objects, objects_of, unknown_fields
+from .varying_defaults import changed_by_decoding, has_varying_default
 from .versions import StateVersions, check_no_version_field
 
 _MAX_STATE_BYTES = 64 * 1024
@@ -39,23 +40,24 @@ class StateJson:
     """Raises TypeError for a type whose states cannot be stored."""
 
     def __init__(self, kind: type, versions: StateVersions) -> None:
-        is_dataclass = isinstance(kind, type) and dataclasses.is_dataclass(kind)
-        if not (is_dataclass or is_model(kind) or (get_origin(kind) or kind) is dict):
+        origin = class_of(kind)
+        if not (is_dataclass(origin) or is_model(kind) or origin is dict or is_typed_dict(origin)):
             given = kind.__name__ if isinstance(kind, type) else f"an instance of {type(kind).__name__}"
             raise TypeError(f"state_type is {given}: pass the class of a dataclass or of a pydantic 2 model, or dict")
         self.versions = versions
         try:
-            self._converter = converter_of(kind)
+            self._converter = value_type_of(kind).converter
         except MisfitError as misfit:
             raise declaration_error(f"{kind.__name__} cannot be a state, since {describe(misfit)}", misfit) from None
-        if isinstance(self._converter, DataclassConverter) and self._converter.required:
+        if isinstance(self._converter, FieldsConverter) and self._converter.required:
             problem = f"the field {self._converter.required[0]!r} of {kind.__name__} has no default"
-            raise TypeError(f"{problem}: give it one, for the keys without a state")
+            fix = "make it NotRequired" if is_typed_dict(origin) else "give it one"
+            raise TypeError(f"{problem}: {fix}, for the keys without a state")
         try:
             text_of(self._reloaded({}))
         except MisfitError as misfit:
             problem = f"the initial state of {kind.__name__} is invalid, since {describe(misfit)}"
-            raise TypeError(f"{problem}: give each field a default of its type") from None
+            raise TypeError(f"{problem}: {fix_of(misfit, 'give each field a default of its type')}") from None
 
     def load(self, key: str, text: str | None) -> LoadedState:
         """Decodes a stored state, or for None makes an initial one. Raises ValueError, such as `NewerStateError`."""
@@ -70,7 +72,7 @@ class StateJson:
         except (MisfitError, RecursionError) as error:
             problem = f"the stored state of {key!r} cannot be read, since {describe(error)}"
             is_null = isinstance(error, MisfitError) and error.problem.startswith("is None,")
-            raise ValueError(f"{problem}: {_NULL_FIX if is_null else _STORED_FIX}") from None
+            raise ValueError(f"{problem}: {_NULL_FIX if is_null else fix_of(error, _STORED_FIX)}") from None
 
     def dump(self, key: str, value: object) -> str:
         """Raises ValueError."""
@@ -81,14 +83,20 @@ class StateJson:
             raise _new_state_error(key, error) from None
 
     def dump_changed(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> str | None:
-        """Returns None if the state is unchanged. Warns if the next step will see another state. Raises ValueError."""
+        """Returns None if the next step will see the state without a write. Warns if it will see another one.
+
+        Raises ValueError.
+        """
         try:
             after = self._encode(loaded.value, encoding := Encoding())
             text = self._text_to_store(after)
             for difference in differences_after(self._converter, loaded.value, after, encoding):
                 warnings.warn_of_difference(f"the state of {key!r}", difference)
+            if text == loaded.text:
+                return None
             # Equal trees may differ, by the order of a dict, or by True in the place of 1.
-            if text == loaded.text or (after == loaded.before and text == self._text_to_store(loaded.before)):
+            is_unchanged = after == loaded.before and text == self._text_to_store(loaded.before)
+            if is_unchanged and not self._has_varying_default(loaded):
                 return None
             if loaded.objects and (merged := self._with_unknown_fields(key, loaded, after, warnings)) is not after:
                 after, text = merged, self._text_to_store(merged)
@@ -103,11 +111,14 @@ class StateJson:
                 warnings.warn_of_unknown(key, field.path)
 
     def check_defaults(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
-        """After a step that stores nothing: warns of a default that differs for the next step, such as a random id."""
-        if loaded.may_have_defaults and (again := self._converter.decode(loaded.stored, Decoding())) != loaded.value:
-            for difference in differences(loaded.value, again):
-                if difference.kind == "value":
-                    warnings.warn_of_changing_default(key, difference)
+        """For a key that stays without a state: warns of a default that differs for the next step."""
+        if loaded.may_have_defaults:
+            for difference in changed_by_decoding(self._converter, loaded.value, loaded.stored):
+                warnings.warn_of_changing_default(key, difference)
+
+    def _has_varying_default(self, loaded: LoadedState) -> bool:
+        """False for a key without a state, and for a state that was stored whole."""
+        return bool(loaded.objects) and has_varying_default(self._converter, loaded.value, loaded.stored, loaded.before)
 
     def _with_unknown_fields(
         self, key: str, loaded: LoadedState, after: dict[str, Any], warnings: FieldWarnings
@@ -150,7 +161,7 @@ class StateJson:
 
 
 def _new_state_error(key: str, error: MisfitError | RecursionError) -> ValueError:
-    return ValueError(f"the new state of {key!r} cannot be stored, since {describe(error)}: {_NEW_FIX}")
+    return ValueError(f"the new state of {key!r} cannot be stored, since {describe(error)}: {fix_of(error, _NEW_FIX)}")
 
 
 def _checked_size(key: str, tree: dict[str, Any], text: str) -> str:

@@ -85,7 +85,7 @@ class StepRunner:
         sets_alarm = isinstance(step._request, float | datetime)
         if state is None and request.state is None and sets_alarm:  # the node drops an alarm without a state
             state = self._json.dump(request.key, loaded.value)
-        if state is None:
+        if state is None and request.state is None:
             self._json.check_defaults(request.key, loaded, self._warnings)
         return StepResult(reply, _change_of(state, step))
 

@@ -2,10 +2,12 @@
 
 import json
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
+from datetime import datetime
 from difflib import SequenceMatcher
 from typing import Any, NamedTuple, TypeVar
 
+from .alterations import has_nanoseconds
 from .converters import EXACT_INTEGERS, SCALARS
 from .json_text import Path
 
@@ -17,7 +19,7 @@ Objects = dict[int, object]
 def objects_of(value: Any, tree: Any) -> Iterator[tuple[int, object]]:
     """The items of `Objects` for a value and its encoding. It omits the fields of a model that have an alias."""
     if type(tree) is dict and value is not None:
-        parts = value.values() if isinstance(value, dict) else [getattr(value, name, None) for name in tree]
+        parts = value.values() if isinstance(value, Mapping) else [getattr(value, name, None) for name in tree]
         trees = list(tree.values())
     elif type(tree) is list and isinstance(value, list | tuple):
         parts, trees = list(value), tree
@@ -45,9 +47,12 @@ class FieldMerger:
             return stored  # pydantic rounds a large integer for a field of the type float
         if stored == before or not type(stored) is type(before) is type(after):
             return after
+        if type(after) is str:
+            return stored if before == after and _is_finer_time(stored, after) else after
         if type(after) is list:
             return self._merge_lists(stored, before, after, path)
-        return self._merge_dicts(stored, before, after, path) if type(after) is dict else after
+        is_alike = type(after) is dict and not self._are_other_classes(before, after)
+        return self._merge_dicts(stored, before, after, path) if is_alike else after
 
     def report_moved(self, stored: Any, before: Any, after: Any, merged: Any) -> None:
         """Reports the unknown fields of the objects that the step has moved to another list, dict or field."""
@@ -60,6 +65,11 @@ class FieldMerger:
         for path, owner in fields:
             if (names := kept.get(id(objects[id(owner)]))) is not None and path[-1] not in names:
                 self._on_lost(path)
+
+    def _are_other_classes(self, before: object, after: object) -> bool:
+        """Whether the step has replaced a member of a tagged union with another."""
+        old, new = self._objects.get(id(before)), self._objects.get(id(after))
+        return not (old is None or new is None or isinstance(new, Mapping) or type(old) is type(new))
 
     def _merge_dicts(self, stored: dict[str, Any], before: dict[str, Any], after: dict[str, Any], path: Path) -> Any:
         """A new object gets the fields of the object that it replaces, since it may be a changed copy."""
@@ -94,6 +104,13 @@ class FieldMerger:
         former = {id(objects[id(tree)]): name for name, tree in before.items() if id(tree) in objects}
         present = {name: id(objects[id(tree)]) for name, tree in after.items() if id(tree) in objects}
         return {name: former[identity] for name, identity in present.items() if identity in former}
+
+
+def _is_finer_time(stored: str, decoded: str) -> bool:
+    try:
+        return has_nanoseconds(stored) and datetime.fromisoformat(stored) == datetime.fromisoformat(decoded)
+    except ValueError:
+        return False
 
 
 def _certain_origins(stored: list[Any], before: list[Any], after: list[Any]) -> dict[int, int]:

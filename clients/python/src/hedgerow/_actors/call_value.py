@@ -1,0 +1,47 @@
+"""The JSON of one parameter of a method, or of its result."""
+
+from typing import Any
+
+from .._states.alterations import Alteration
+from .._states.annotations import ValueType
+from .._states.converters import Decoding, Encoding, MisfitError
+from .._states.differences import differences_after
+from .._states.field_warnings import FieldWarnings
+from .._states.json_text import Path, text_of
+from .unset_fields import UnsetFields, unset_fields_of
+
+
+class CallValue:
+    """Its methods raise `MisfitError` and RecursionError."""
+
+    def __init__(self, name: str, value_type: ValueType) -> None:
+        self.name = name
+        """For errors and warnings."""
+        self._converter, self.has_models = value_type
+        self.plain = self._converter.plain
+        """Values of these types are their own JSON."""
+        self._warnings = FieldWarnings()
+
+    def dump(self, value: object, unset: UnsetFields | None = None, path: Path = ()) -> str:
+        """Adds the value's unset fields to `unset`, under `path`."""
+        if type(value) in self.plain:
+            return text_of(value)
+        tree = self._converter.encode(value, encoding := Encoding())
+        for difference in differences_after(self._converter, value, tree, encoding):
+            self._warnings.warn_of_difference(self.name, difference)
+        if unset is not None and self.has_models:
+            unset |= unset_fields_of(value, tree, path)
+        return text_of(tree)
+
+    def load(self, tree: object, *, refuses_misspelling: bool) -> Any:
+        """Warns of the parts that the value lacks."""
+        decoding = Decoding()
+        alterations: list[Alteration] = []
+        decoding.alterations = alterations
+        value = self._converter.decode(tree, decoding)
+        for each in alterations:
+            if each.is_misspelled and refuses_misspelling:
+                raise MisfitError(each.problem, *each.path_in(tree), fix=each.fix)
+        for each in alterations:
+            self._warnings.warn_of_alteration(self.name, each, tree)
+        return value

@@ -1,0 +1,77 @@
+"""The parts of an argument or result that its decoding drops or changes."""
+
+import re
+from collections.abc import Collection, Iterable, Iterator
+from typing import Any, NamedTuple
+
+_MAX_NAME_LENGTH = 100
+_NANOSECONDS = re.compile(r":\d\d[.,]\d{6}0*[1-9]")
+
+
+class Alteration(NamedTuple):
+    tree: object
+    """A part of the decoded tree. Its own path is looked up only for a message, so decoding needs to track none."""
+    path: tuple[object, ...]
+    """Leads from `tree` to the field."""
+    problem: str
+    """Follows the field's name."""
+    fix: str
+    subject: object = None
+    """The class and name of the field. Alterations with one problem and subject share a warning."""
+    is_misspelled: bool = False
+
+    def path_in(self, root: object) -> tuple[object, ...]:
+        return (*next(_paths_to(self.tree, root)), *self.path)
+
+
+def unknown_field_alterations(
+    kind: str, tree: dict[str, Any], unknown: Iterable[str], missing: Collection[str]
+) -> Iterator[Alteration]:
+    """`kind` names the class that lacks the `unknown` fields, and has the `missing` ones."""
+    for name in unknown:
+        if (twin := twin_of(name, missing)) is not None:
+            yield misspelling(tree, name, twin)._replace(subject=(kind, twin))
+        else:
+            problem = f"is dropped, since {kind} lacks it"
+            yield Alteration(tree, (name,), problem, "correct its name, or add it to the type", (kind, name))
+
+
+def add_subject(alterations: list[Alteration], subject: object) -> None:
+    """Gives it to the last alterations, which lack one: those of the field that was just decoded."""
+    for index in reversed(range(len(alterations))):
+        if alterations[index].subject is not None:
+            return
+        alterations[index] = alterations[index]._replace(subject=subject)
+
+
+def misspelling(tree: object, unknown: str, missing: str) -> Alteration:
+    problem = f"is missing, and {unknown[:_MAX_NAME_LENGTH]!r} is unknown"
+    fix = f'spell both alike, in Go with the tag json:"{missing}"'
+    return Alteration(tree, (missing,), problem, fix, is_misspelled=True)
+
+
+def twin_of(name: str, others: Iterable[str]) -> str | None:
+    """The first other name that equals `name` but for case, `_` and `-`."""
+    letters = _letters_of(name)
+    return next((other for other in others if _letters_of(other) == letters), None)
+
+
+def has_nanoseconds(time: str) -> bool:
+    """Go writes them, and Python's times have microseconds."""
+    return _NANOSECONDS.search(time) is not None
+
+
+def lost_nanoseconds(time: str) -> Alteration:
+    return Alteration(time, (), "loses its nanoseconds", "send whole microseconds, in Go with Truncate")
+
+
+def _letters_of(name: str) -> str:
+    return name.casefold().replace("_", "").replace("-", "")
+
+
+def _paths_to(part: object, tree: object) -> Iterator[tuple[object, ...]]:
+    if tree is part:
+        yield ()
+    elif isinstance(tree, dict | list):
+        for name, item in tree.items() if isinstance(tree, dict) else enumerate(tree):
+            yield from ((name, *path) for path in _paths_to(part, item))

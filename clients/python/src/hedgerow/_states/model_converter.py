@@ -1,0 +1,119 @@
+"""The converter of pydantic's models."""
+
+import json
+from collections.abc import Iterator
+from datetime import datetime, time, timedelta
+from typing import Any
+
+from .abstract_containers import AbstractContainers
+from .alterations import Alteration, has_nanoseconds, lost_nanoseconds, twin_of, unknown_field_alterations
+from .converters import Decoding, Encoding, MisfitError
+from .differences import Difference, differences
+from .json_text import dump_tree
+from .model_errors import model_error
+from .parts import Part, parts_of
+from .record_converters import RecordConverter
+from .record_fields import RecordType
+
+_SECRET_FIX = "declare it as str or bytes, or give it a field_serializer that returns get_secret_value()"
+_READ_BACK_FIX = "give it a value of its type, and check its exclude, aliases, serializer and validators"
+
+
+class ModelConverter(RecordConverter):
+    """The model validates and serializes itself."""
+
+    def __init__(self, kind: Any) -> None:
+        super().__init__(kind)
+        if getattr(kind, "__pydantic_root_model__", False):
+            self.json_types = frozenset({dict, list, str, int, float, bool})
+
+    def decode(self, tree: Any, decoding: Decoding) -> Any:
+        text = dump_tree(tree)
+        model = self._validate(text)
+        if self._dump(model) != text:
+            decoding.is_exact, decoding.may_have_defaults = False, True
+            if decoding.alterations is not None:
+                for part in parts_of(model, tree):
+                    found = _alterations_of(part)
+                    decoding.alterations += [each._replace(tree=tree, path=part.path + each.path) for each in found]
+        return model
+
+    def encode(self, value: Any, encoding: Encoding) -> Any:
+        if type(value) is not self.kind:
+            raise self.misfit_error(value)
+        text = self._dump(value)
+        # Pydantic checks no assignment, and writes NaN as null and a secret as stars.
+        if value != (copy := self._validate(text, value)):
+            encoding.abstract.update(map(id, AbstractContainers().find(value, self.kind)))
+            for difference in differences(value, copy, encoding.abstract):
+                if difference.kind == "value":
+                    raise _read_back_error(difference)
+        encoding.may_differ, encoding.copies[id(value)] = True, copy
+        return json.loads(text)
+
+    def _validate(self, text: str, original: object = None) -> Any:
+        """`original` is the model that has written the text."""
+        try:
+            return self.kind.model_validate_json(text)
+        except ValueError as error:
+            misfit = model_error(error, tree := json.loads(text))
+        if original is not None and any(
+            p.path == misfit.path and _is_secret(p.value) for p in parts_of(original, tree)
+        ):
+            misfit.fix = _SECRET_FIX
+        raise misfit from None
+
+    def _dump(self, model: Any) -> str:
+        text = _json_of(model)
+        if text is None:
+            names = [name for name, _ in model if _json_of(model, {name}) is None]
+            raise MisfitError("has a value that pydantic cannot write as JSON", *names[:1])
+        return text
+
+
+def _json_of(model: Any, fields: set[str] | None = None) -> str | None:
+    """None if a value cannot be serialized."""
+    try:
+        text: str = model.model_dump_json(include=fields, by_alias=True, round_trip=True, warnings=False)
+    except ValueError:
+        return None
+    return text
+
+
+def _is_secret(value: object) -> bool:
+    return hasattr(value, "get_secret_value")
+
+
+def _read_back_error(difference: Difference) -> MisfitError:
+    problem = "would be read back as another value"
+    if _is_secret(difference.value):
+        return MisfitError(f"{problem} (pydantic writes a secret as stars)", *difference.path, fix=_SECRET_FIX)
+    return MisfitError(problem, *difference.path, fix=_READ_BACK_FIX)
+
+
+def _alterations_of(part: Part) -> Iterator[Alteration]:
+    value, tree, _, record, field = part
+    if record is not None:
+        yield from _unknown_fields_of(value, tree, record)
+    elif isinstance(value, datetime | time) and type(tree) is str and has_nanoseconds(tree):
+        yield lost_nanoseconds(tree)._replace(subject=field)
+    elif isinstance(value, timedelta) and type(tree) in (int, float) and tree:
+        fix = 'send a text such as "PT1M30S", since a Duration of Go counts nanoseconds'
+        yield Alteration(tree, (), "is a number, which pydantic reads as seconds", fix, field)
+    elif type(value) is float and type(tree) is int and value != tree and value == float(tree):
+        yield Alteration(tree, (), "is rounded to a float", "declare it as int", field)
+
+
+def _unknown_fields_of(value: Any, tree: dict[str, Any], record: RecordType) -> Iterator[Alteration]:
+    known = {name for field in record.fields for name in field.read_names}
+    if tree.keys() <= known:
+        return
+    absent = [field for field in record.fields if tree.keys().isdisjoint(field.read_names)]
+    given = value if type(value) is dict else getattr(value, "model_fields_set", ())
+    missing = [name for field in absent if field.name not in given for name in field.read_names]
+    renamed = [name for field in absent if field.name in given for name in field.read_names]  # by a validator
+    unknown = [name for name in tree if name not in known and twin_of(name, renamed) is None]
+    found = unknown_field_alterations(record.name, tree, unknown, missing)
+    if getattr(value, "model_extra", None):  # the model keeps them, so its method may read one
+        found = (each._replace(is_misspelled=False) for each in found if each.is_misspelled)
+    yield from found

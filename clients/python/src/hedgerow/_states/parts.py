@@ -1,0 +1,82 @@
+"""Pairs the parts of a value with those of its JSON, also inside the models that pydantic has converted."""
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping, Set
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from .converters import SCALARS, is_model
+from .json_text import Path, dump_tree
+from .record_fields import RecordType, RecordTypes, record_type_of_dataclass, record_types_in
+
+_NO_TYPES = RecordTypes({}, [])
+
+
+class Part(NamedTuple):
+    value: Any
+    tree: Any
+    path: Path
+    """Its names are those of the JSON."""
+    record: RecordType | None
+    """The type of a value with named fields, whose tree is then an object."""
+    field: object
+    """The last name in `path` that a class declares, with that class. The other names may be data."""
+
+
+def parts_of(
+    value: Any, tree: Any, path: Path = (), types: RecordTypes = _NO_TYPES, field: object = None
+) -> Iterator[Part]:
+    """The value, and its parts but for the scalars that are their own JSON."""
+    kind: Any = type(value)
+    if is_model(kind):
+        types = record_types_in(kind)
+        if kind.__pydantic_root_model__:
+            yield from parts_of(value.root, tree, path, types, field)
+            return
+    record = _record_type_of(value, tree, types) if type(tree) is dict else None
+    yield Part(value, tree, path, record, field)
+    for name, item in _fields_of(value, tree, record) if record else _items_of(value, tree):
+        if type(item) is not type(tree[name]) or type(item) not in SCALARS:
+            yield from parts_of(item, tree[name], (*path, name), types, (record.name, name) if record else field)
+
+
+def _record_type_of(value: Any, tree: dict[str, Any], types: RecordTypes) -> RecordType | None:
+    kind: Any = type(value)
+    if kind is dict:
+        return None if value.keys() == tree.keys() else types.of_dict(value)
+    if record := types.classes.get(kind):
+        return record
+    return record_type_of_dataclass(kind) if hasattr(kind, "__dataclass_fields__") else None
+
+
+def _fields_of(value: Any, tree: dict[str, Any], record: RecordType) -> Iterator[tuple[Any, object]]:
+    for field in record.fields:
+        if (name := field.name_in(tree)) is not None:
+            yield name, value.get(field.name) if type(value) is dict else getattr(value, field.name, None)
+
+
+def _items_of(value: Any, tree: Any) -> Iterable[tuple[Any, object]]:
+    """Each item, after its name or position in the tree. Nothing if a validator has changed their number."""
+    if type(tree) is dict and isinstance(value, Mapping):
+        if value.keys() <= tree.keys():
+            return [(name, value[name]) for name in tree if name in value]
+        return zip(tree, value.values(), strict=True) if len(value) == len(tree) else ()
+    if type(tree) is not list:
+        return ()
+    if isinstance(value, Set):
+        return _objects_of_set(value, tree)
+    return enumerate(value) if isinstance(value, list | tuple | deque) and len(value) == len(tree) else ()
+
+
+def _objects_of_set(items: Set[Any], trees: list[Any]) -> Iterator[tuple[int, object]]:
+    """A set has no order, so this decodes each model again to find it. Any dataclass stands for all of its set."""
+    same, examples = {item: item for item in items}, {type(item): item for item in items}
+    for index, tree in enumerate(trees):
+        for kind, example in examples.items() if type(tree) is dict else ():
+            if not is_model(kind):
+                if len(examples) == 1:
+                    yield index, example
+                continue
+            with suppress(ValueError, KeyError):  # the tree has another class
+                yield index, same[kind.model_validate_json(dump_tree(tree))]
+                break

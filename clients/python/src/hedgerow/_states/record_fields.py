@@ -1,0 +1,93 @@
+"""The names in JSON of the fields of a pydantic model, and of the classes inside it."""
+
+import dataclasses
+from collections.abc import Iterator, Mapping
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+_MAX_CLASSES = 1024
+_NO_SCHEMAS = ("default", "metadata", "serialization")
+
+
+class RecordField(NamedTuple):
+    name: str
+    read_names: tuple[str, ...]
+    """The names in JSON from which the field is read."""
+    whole_names: tuple[str, ...]
+    """Those whose whole value is the field's, unlike that of an `AliasPath`, and the name that is written."""
+    is_required: bool = False
+
+    def name_in(self, tree: Mapping[str, object]) -> str | None:
+        for name in self.whole_names:
+            if name in tree:
+                return name
+        return None
+
+
+class RecordType(NamedTuple):
+    name: str
+    fields: tuple[RecordField, ...]
+
+
+class RecordTypes(NamedTuple):
+    """Pydantic applies a model's aliases to the dataclasses and TypedDicts inside it, so each model has its own."""
+
+    classes: dict[type, RecordType]
+    typed_dicts: list[RecordType]
+
+    def of_dict(self, value: Mapping[object, object]) -> RecordType | None:
+        """A TypedDict that may have made this dict."""
+        for each in self.typed_dicts:
+            required = {field.name for field in each.fields if field.is_required}
+            if required <= value.keys() <= {field.name for field in each.fields}:
+                return each
+        return None
+
+
+@lru_cache(_MAX_CLASSES)
+def record_type_of_dataclass(kind: Any) -> RecordType:
+    """Outside of a model, its fields have their own names."""
+    names = [field.name for field in dataclasses.fields(kind)]
+    return RecordType(kind.__name__, tuple(RecordField(name, (name,), (name,)) for name in names))
+
+
+@lru_cache(_MAX_CLASSES)
+def record_types_in(model: Any) -> RecordTypes:
+    """Reads the model's core schema, in which pydantic has applied all its ways to give an alias."""
+    types = RecordTypes({}, [])
+    for owner, schema in _schemas_with_fields(model.__pydantic_core_schema__, {}):
+        fields, config = schema["fields"], owner.get("config", {})
+        by_name = fields if isinstance(fields, dict) else {field["name"]: field for field in fields}
+        name = getattr(owner.get("cls"), "__name__", "its TypedDict")
+        record = RecordType(name, tuple(_field_of(*item, config) for item in by_name.items()))
+        if owner["type"] == "typed-dict":
+            types.typed_dicts.append(record)
+        else:
+            types.classes.setdefault(owner["cls"], record)
+    return types
+
+
+def _schemas_with_fields(node: object, owner: dict[str, Any]) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+    """Each schema that lists fields, after the schema of their class."""
+    if isinstance(node, dict):
+        kind = node.get("type")
+        if kind in ("model", "dataclass", "typed-dict"):
+            owner = node
+        if owner and kind in ("model-fields", "dataclass-args", "typed-dict"):
+            yield owner, node
+        node = [each for name, each in node.items() if not (isinstance(kind, str) and name in _NO_SCHEMAS)]
+    if isinstance(node, list | tuple):
+        for each in node:
+            yield from _schemas_with_fields(each, owner)
+
+
+def _field_of(name: str, schema: Mapping[str, Any], config: Mapping[str, object]) -> RecordField:
+    alias = schema.get("validation_alias") if config.get("validate_by_alias", True) else None
+    paths: list[Any] = [[alias]] if isinstance(alias, str) else alias or []
+    if paths and isinstance(paths[0], str):  # one AliasPath
+        paths = [paths]
+    if not paths or config.get("validate_by_name") or config.get("populate_by_name"):
+        paths = [*paths, [name]]
+    whole = (*(path[0] for path in paths if len(path) == 1), schema.get("serialization_alias") or name)
+    is_required = schema.get("required", True)
+    return RecordField(name, tuple(path[0] for path in paths), tuple(dict.fromkeys(whole)), is_required)

@@ -1,0 +1,50 @@
+"""Finds the defaults that the next step would see with another value, such as a random id."""
+
+import dataclasses
+import inspect
+from collections.abc import Collection
+from datetime import timedelta
+from decimal import Decimal
+from typing import Any
+
+from .converters import Converter, Decoding, is_model
+from .differences import Difference, differences
+from .hints import is_dataclass
+from .parts import parts_of
+
+
+def has_varying_default(converter: Converter, value: object, stored: object, encoded: object) -> bool:
+    """Whether a state that was decoded from `stored` has a default that only storing `encoded` would keep."""
+    if varying := {each.path for each in changed_by_decoding(converter, value, stored)}:
+        varying -= {each.path for each in changed_by_decoding(converter, value, encoded)}  # a constructor overwrites it
+    return bool(varying) or any(
+        _may_vary_later(factories[field.name], getattr(part.value, field.name))
+        for part in parts_of(value, stored)
+        if part.record and (factories := _factories_of(type(part.value)))
+        for field in part.record.fields
+        if field.name in factories and part.tree.keys().isdisjoint(field.read_names)
+    )
+
+
+def changed_by_decoding(converter: Converter, value: object, tree: object) -> list[Difference]:
+    again = converter.decode(tree, Decoding())
+    return [] if again == value else [each for each in differences(value, again) if each.kind == "value"]
+
+
+def _factories_of(kind: Any) -> dict[str, object]:
+    if is_model(kind):
+        fields = kind.model_fields
+    else:
+        fields = {field.name: field for field in dataclasses.fields(kind)} if is_dataclass(kind) else {}
+    return {name: field.default_factory for name, field in fields.items() if callable(field.default_factory)}
+
+
+def _may_vary_later(factory: object, default: object) -> bool:
+    """Two calls of `date.today` agree. But a constant scalar needs no factory, so one with a factory is suspect."""
+    if isinstance(factory, type):
+        return any(_may_vary_later(each, getattr(default, name)) for name, each in _factories_of(factory).items())
+    if inspect.isfunction(factory) and not (factory.__code__.co_names or factory.__closure__):  # as `lambda: 5`
+        return False
+    if is_model(type(default)) or is_dataclass(type(default)):
+        return _may_vary_later(type(default), default)
+    return isinstance(default, str | bytes) or not isinstance(default, Collection | Decimal | timedelta)

@@ -95,3 +95,15 @@ test("a message passes a due alarm if the service has no handler for alarms", ()
   story.handlers.runner.alarmTimeoutMs = () => null;
   expect([story.send("move"), story.attemptsBefore]).toEqual(["1", [0]]);
 });
+
+test("a message waits for a due alarm while the node awaits a process, which may have a handler for it", () => {
+  const story = new OrderStory();
+  const { runner } = story.handlers;
+  const { alarmTimeoutMs } = runner;
+  Object.assign(runner, { awaitsProcess: true, alarmTimeoutMs: () => null });
+  const reply = story.start("move cancel");
+  story.pass(500);
+  Object.assign(runner, { awaitsProcess: false, alarmTimeoutMs });
+  story.value(reply);
+  expect([story.attemptsBefore, story.game]).toEqual([[1], { moves: 1, rings: 1 }]);
+});

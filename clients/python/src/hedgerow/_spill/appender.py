@@ -56,6 +56,14 @@ class Appender:
         """Closes in the background when the program drops its writer, as a file does."""
         weakref.finalize(writer, call_on_loop, self._loop, self._on_dropped).atexit = False
 
+    def add_without_gil(self, record: bytes) -> bool:
+        """`buffer.add` for a thread that the writer's last flush can overtake. Any thread may call it."""
+        is_added = self.buffer.add(record)
+        if is_added and self.buffer.is_closed:
+            problem = "the writer has closed during this append, and the store may lack the record"
+            raise HedgerowError("outcome_unknown", f"{problem}: close the writer after its threads have ended")
+        return is_added
+
     async def make_space(self, size: int) -> None:
         """Called when the buffer has refused a record of this size. Raises if it will never take the record."""
         self._check_open()

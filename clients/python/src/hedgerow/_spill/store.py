@@ -9,6 +9,7 @@ from .._arguments import Seconds, bytes_of, check_items
 from .._batches.inbox import Item
 from .._batches.iterators import Stream, owning_stream
 from .._errors import HedgerowError
+from .._runtime.free_threading import IS_FREE_THREADED
 from .._runtime.loop_thread import LoopThread
 from .appender import Appender
 from .block_exit import keeping_interruption
@@ -100,7 +101,7 @@ class SpillWriter:
     def __init__(self, loop: LoopThread, appender: Appender) -> None:
         self._loop = loop
         self._appender = appender
-        self._add = appender.buffer.add
+        self._add = appender.add_without_gil if IS_FREE_THREADED else appender.buffer.add
         appender.close_with(self)
 
     def __enter__(self) -> Self:
@@ -113,8 +114,8 @@ class SpillWriter:
     def append(self, record: bytes | str) -> None:
         """Adds a record, and text as UTF-8. It waits only while one batch is in flight and the next is full.
 
-        A call that raises, or that Ctrl-C interrupts while it waits, has not taken its record. A record above the
-        store's `max_record_bytes` raises `too_large`.
+        A call that raises, or that Ctrl-C interrupts while it waits, has not taken its record, unless another thread
+        closes the writer meanwhile. A record above the store's `max_record_bytes` raises `too_large`.
 
         Example:
             writer.append(json.dumps(order))

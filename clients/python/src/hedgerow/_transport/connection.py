@@ -85,6 +85,9 @@ class Connection:
             "follow_redirects": False,
         }
         self._service: Service | None = None
+        self._created_services: list[Service] = []
+        """Threads may make their first calls together. All use the first one, as with `_created_shared`."""
+        self._created_shared: dict[asyncio.AbstractEventLoop, SharedRequests] = {}
         self._may_reconnect_at = -math.inf
 
     async def call(
@@ -173,15 +176,18 @@ class Connection:
         """The first call creates the transport, since a fork would lose the threads that it starts."""
         check_process()
         if self._service is None:
-            self._service = Service(self.address, self._options)
+            self._created_services.append(Service(self.address, self._options))
+            self._service = self._created_services[0]
         return self._service
 
     def _shared_requests(self, service: Service, loop: asyncio.AbstractEventLoop) -> SharedRequests | None:
         """Returns None if the call must go alone. The queues belong to one loop, until that loop is closed."""
         if not self.shares_requests:
             return None
-        if self._shared is None or (self._shared.loop is not loop and self._shared.loop.is_closed()):
-            self._shared = SharedRequests(service, loop)
+        if self._shared is not None and self._shared.loop is not loop and self._shared.loop.is_closed():
+            self._shared, self._created_shared = None, {}
+        if self._shared is None:
+            self._shared = self._created_shared.setdefault(loop, SharedRequests(service, loop))
         return self._shared if self._shared.loop is loop else None
 
     def headers(self) -> Mapping[str, str]:

@@ -1,8 +1,12 @@
 // Runs a tool in clients/python, as in `bun scripts/python.ts pytest`. Without arguments it only installs the tools.
 import { join } from "node:path";
+import { isFreeThreaded, PYTHON_INTERPRETER, VIRTUAL_ENVIRONMENT } from "./python-environment.ts";
+
+/** The requirements that have no wheel for free-threaded Python. */
+const NEEDING_GIL = /^(gevent|grpcio|psycopg).*\n/gm;
 
 const folder = join(import.meta.dir, "../clients/python");
-const tool = (name: string) => join(folder, ".venv/bin", name);
+const tool = (name: string) => join(VIRTUAL_ENVIRONMENT, "bin", name);
 
 /** Ends this process if the command fails. */
 async function run(...command: string[]): Promise<void> {
@@ -13,14 +17,19 @@ async function run(...command: string[]): Promise<void> {
 /** Creates the virtual environment, unless it has the present requirements and the client's present entry points. */
 async function installTools(): Promise<void> {
   const read = (name: string) => Bun.file(join(folder, name)).text();
-  const wanted = (await read("requirements-dev.txt")) + (await read("pyproject.toml"));
-  const installed = Bun.file(join(folder, ".venv/installed.txt"));
+  const requirements = await read("requirements-dev.txt");
+  const wanted = requirements + (await read("pyproject.toml"));
+  const installed = Bun.file(join(VIRTUAL_ENVIRONMENT, "installed.txt"));
   if ((await installed.exists()) && (await installed.text()) === wanted) return;
-  if (Bun.which("python3") === null) {
-    console.error("python3 is missing: install Python 3.11 or later, with its module venv");
+  if (Bun.which(PYTHON_INTERPRETER) === null) {
+    console.error(
+      `${PYTHON_INTERPRETER} is missing: install Python 3.11 or later, with its module venv`,
+    );
     process.exit(1);
   }
-  await run("python3", "-m", "venv", "--clear", ".venv");
+  await run(PYTHON_INTERPRETER, "-m", "venv", "--clear", VIRTUAL_ENVIRONMENT);
+  const chosen = join(VIRTUAL_ENVIRONMENT, "requirements.txt");
+  await Bun.write(chosen, isFreeThreaded() ? requirements.replace(NEEDING_GIL, "") : requirements);
   await run(
     tool("pip"),
     "install",
@@ -28,7 +37,7 @@ async function installTools(): Promise<void> {
     "--disable-pip-version-check",
     "--no-compile",
     "-r",
-    "requirements-dev.txt",
+    chosen,
   );
   await Bun.write(installed, wanted);
 }

@@ -69,6 +69,15 @@ function go(module: string): FolderTool {
   };
 }
 
+/** A release of Go, which the installed `go` fetches as a module. */
+function goToolchain(name: string): FolderTool {
+  const fetch = `mkdir -p "$0" && GOTOOLCHAIN=${name} go version`;
+  return {
+    install: (folder) => ["sh", "-c", fetch, folder],
+    paths: () => ({ TEST_GO_TOOLCHAINS: name }),
+  };
+}
+
 function pip(spec: string, variable: string, path: string): FolderTool {
   const words = ["python3", "-m", "pip", "install", "--no-deps", "--upgrade"];
   return {
@@ -122,8 +131,14 @@ const TOOLS = {
   deno: conda("deno=2.8", "TEST_DENO", "bin/deno"),
   "newest-node": conda("nodejs", "TEST_NODES", "bin/node"),
   node20: conda("nodejs=20", "TEST_NODES", "bin/node"),
+  "oldest-python": conda("python=3.11", "TEST_PYTHONS", "bin/python"),
+  "newest-python": conda("python=3.14", "TEST_PYTHONS", "bin/python"),
+  "free-threaded-python": conda("python-freethreading=3.14", "TEST_PYTHONS", "bin/python"),
   postgres18: conda("postgresql=18", "PATH", "bin"),
   sqlite39: conda("libsqlite=3.39", "TEST_OLD_SQLITE", "lib/libsqlite3.so.0"),
+
+  "oldest-go": goToolchain("go1.24.0"),
+  "newest-go": goToolchain("go1.27.1"),
 
   connectconformance: go("connectrpc.com/conformance/cmd/connectconformance@v1.0.7"),
   h2spec: go("github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible"),

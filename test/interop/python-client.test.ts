@@ -1,9 +1,14 @@
 // clients/python: its own tests, against real nodes. Each result of pytest becomes a test here.
 import { expect, test } from "bun:test";
 import { $ } from "bun";
+import { isFreeThreaded } from "../../scripts/python-environment.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
 
-const pytest = await $`${PYTHON_TOOL} pytest -rpfEsxX --tb=short 2>&1`.nothrow().quiet();
+/** Free-threaded Python has no wheels of these packages. */
+const selection = isFreeThreaded() ? ["-k", "not gevent and not grpcio"] : [];
+const pytest = await $`${PYTHON_TOOL} pytest ${selection} -rpfEsxX --tb=short 2>&1`
+  .nothrow()
+  .quiet();
 const report = pytest.text();
 const results = [...report.matchAll(/^(PASSED|FAILED|ERROR|SKIPPED|XFAIL|XPASS) (.*)/gm)];
 

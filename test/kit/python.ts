@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { VIRTUAL_ENVIRONMENT } from "../../scripts/python-environment.ts";
 
 const root = join(import.meta.dir, "../..");
 
@@ -11,5 +12,5 @@ export const PYTHON_TOOL = [process.execPath, join(root, "scripts/python.ts")] a
 /** Returns the path of a Python that has the client and its dependencies. */
 export async function installPythonClient(): Promise<string> {
   await Bun.$`${PYTHON_TOOL}`;
-  return join(root, "clients/python/.venv/bin/python");
+  return join(VIRTUAL_ENVIRONMENT, "bin/python");
 }

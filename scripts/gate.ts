@@ -8,6 +8,7 @@ import {
   exitOnInterruption,
   failureLines,
   failureOutput,
+  inconclusiveLines,
   inLanes,
   type Job,
   type Result,
@@ -83,6 +84,7 @@ const failures = results.filter(({ failed }) => failed > 0);
 for (const failure of failures) console.log(failureOutput(failure));
 if (failures.length > 0) console.log(["== in short", ...failures.flatMap(failureLines)].join("\n"));
 console.log(`minutes: ${durations.join(", ")}`);
-console.log(`${sumOf(results, "inconclusive")} runs were inconclusive`);
+const inconclusive = inconclusiveLines(results);
+console.log([...inconclusive, `${inconclusive.length} runs were inconclusive`].join("\n"));
 console.log(`${sumOf(results, "passed")} passed, ${sumOf(results, "failed")} failed`);
 process.exit(failures.length === 0 ? 0 : 1);

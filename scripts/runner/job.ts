@@ -20,8 +20,8 @@ export interface Result {
   readonly passed: number;
   /** Failed and skipped tests. A job that fails without a failed test counts as one. */
   readonly failed: number;
-  /** Runs that a test has repeated, since they showed neither its promise nor a violation. */
-  readonly inconclusive: number;
+  /** The reason for each run that a test has repeated, since it showed neither the promise nor a violation. */
+  readonly inconclusive: readonly string[];
   readonly seconds: number;
   /** Path of the job's output. */
   readonly log: string;
@@ -100,7 +100,7 @@ function countResults(
   exitCode: number | null,
   output: string,
 ): Pick<Result, "passed" | "failed" | "inconclusive"> {
-  const inconclusive = output.match(/^inconclusive: /gm)?.length ?? 0;
+  const inconclusive = output.match(/(?<=^inconclusive: ).*/gm) ?? [];
   if (!hasTests)
     return { passed: Number(exitCode === 0), failed: Number(exitCode !== 0), inconclusive };
   // A test may print another run's summary before this one's.
@@ -144,9 +144,13 @@ export function failureLines({ name, log }: Result): string[] {
   return [...new Set(lines)].map((line) => `${name}: ${line}`);
 }
 
-export function sumOf(
-  results: readonly Result[],
-  field: "passed" | "failed" | "inconclusive" | "seconds",
-): number {
+/** One line for each inconclusive run, with its job and its reason. */
+export function inconclusiveLines(results: readonly Result[]): string[] {
+  return results.flatMap(({ name, inconclusive }) =>
+    inconclusive.map((reason) => `inconclusive in ${name}: ${reason}`),
+  );
+}
+
+export function sumOf(results: readonly Result[], field: "passed" | "failed" | "seconds"): number {
   return results.reduce((sum, result) => sum + result[field], 0);
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import {
   failureLines,
   failureOutput,
+  inconclusiveLines,
   inLanes,
   type Job,
   type Result,
@@ -89,7 +90,7 @@ export class LongRun {
     return this.#failures(name).length === 0 && this.#pendingJobs(name).length === 0;
   }
 
-  /** The failed tests with the commands that replay them, and then the state of all parts. */
+  /** The inconclusive runs, the failed tests with the commands that replay them, and then the state of all parts. */
   summary(): string {
     const names = Object.keys(this.options.parts);
     const failed = names.filter((name) => this.#failures(name).length > 0);
@@ -97,14 +98,16 @@ export class LongRun {
     const withMinutes = (name: string) =>
       `${name} (${(this.#progressOf(name).seconds / 60).toFixed(1)} min)`;
     const results = names.flatMap((name) => this.#progressOf(name).results);
+    const inconclusive = inconclusiveLines(results);
     const list = (words: readonly string[]) => words.join(", ") || "none";
     return [
+      ...inconclusive,
       ...this.#failedInstallations.map(({ name, log }) => `could not ${name}: see ${log}`),
       ...failed.flatMap((name) => this.#describeFailures(name)),
       `passed: ${list(names.filter((name) => this.hasPassed(name)).map(withMinutes))}`,
       `failed: ${list(failed.map(withMinutes))}`,
       `still to run: ${list(pending)}`,
-      `${sumOf(results, "passed")} tests passed, ${sumOf(results, "failed")} failed, ${sumOf(results, "inconclusive")} runs were inconclusive`,
+      `${sumOf(results, "passed")} tests passed, ${sumOf(results, "failed")} failed, ${inconclusive.length} runs were inconclusive`,
     ].join("\n");
   }
 

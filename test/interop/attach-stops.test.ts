@@ -1,6 +1,7 @@
 // Rolling restarts and killed services, without their promised times: attach-times.test.ts checks those.
 import { expect, test } from "bun:test";
-import { Inconclusive, realTimeTests } from "../kit/real-time.ts";
+import { realTimeTests, throwWorst } from "../kit/real-time.ts";
+import { StallMeter } from "../kit/stall-meter.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { AttachTrial } from "./attach-trial/attach-trial.ts";
 import { KEYS } from "./attach-trial/checks.ts";
@@ -26,17 +27,23 @@ POSTGRES.describe("attached processes", () => {
       async () => {
         const options = { command: commandOf(driver), leaseMs: LONG_LEASE_MS, isClosedLoop: true };
         await using trial = await AttachTrial.start(options);
+        using stalls = new StallMeter(() =>
+          trial.pods.flatMap(({ node, services }) => [node, ...services]),
+        );
         const failed = await restartPods(trial);
         const quick = failed.filter(
           ({ outcome, sentAt, endedAt = sentAt }) =>
             outcome !== "ok" && endedAt - sentAt < DRAIN_MS,
         );
         expect(quick).toEqual([]);
-        // On a busy machine a handler can outlast the drain, and a stop can miss its `Detach` or good-bye. The promise
-        // covers neither. A defect shows in each run, and so fails.
-        const disturbances = [...failed, ...expiriesOf(trial, LONG_LEASE_MS)];
-        if (disturbances.length > 0)
-          throw new Inconclusive(`${driver}: ${JSON.stringify(disturbances)}`);
+        // In a stall a handler can outlast the drain, and a stop can miss its `Detach` or good-bye. The promise covers
+        // neither.
+        const errorFor = (symptom: unknown, from?: number, to?: number) =>
+          stalls.errorFor(`${driver}: ${JSON.stringify(symptom)}`, DRAIN_MS, from, to);
+        throwWorst([
+          ...failed.map((message) => errorFor(message, message.sentAt, message.endedAt)),
+          ...expiriesOf(trial, LONG_LEASE_MS).map((expiry) => errorFor(expiry)),
+        ]);
       },
     );
   }

@@ -1,6 +1,7 @@
 // Controls of client-trial.test.ts and client-races.test.ts: the checks must find the defects of these clients.
 import { test } from "bun:test";
 import { LONG } from "../kit/long.ts";
+import { Inconclusive } from "../kit/real-time.ts";
 import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import { ClientTrial } from "./client-trial/client-trial.ts";
 import { clusterPermit } from "./client-trial/cluster-permit.ts";
@@ -39,7 +40,9 @@ function expectLoses(
 ): Promise<void> {
   return expectSymptom(race.symptom, async () => {
     const { violations, leaks } = await runRace(race, command);
-    return [...violations, ...leaks];
+    // Only a leak that fails the race's test counts.
+    const failures = leaks.filter(({ error }) => !(error instanceof Inconclusive));
+    return [...violations, ...failures.map(({ symptom }) => symptom)];
   });
 }
 

@@ -1,7 +1,7 @@
 // The clients of all languages in races that need an exact order of events. client-controls.test.ts has the controls.
 import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
-import { conclusively, Inconclusive, TIMED, unlessStalled } from "../kit/real-time.ts";
+import { conclusively, throwWorst, TIMED } from "../kit/real-time.ts";
 import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
@@ -9,17 +9,14 @@ import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/race
 import { silentConfirmation } from "./client-trial/silent-confirmation.ts";
 
 const TIMEOUT_MS = 600_000;
-/** Time for which a client waits for the response to a canceled request. A later grant ends with its lease. */
-const CANCELED_OPEN_MS = 1_000;
 
 const commandOf = preparedDrivers(DRIVERS);
 
 async function expectWins(driver: string, name: string, race: Pick<Race, "run">): Promise<void> {
-  const { violations, leaks, duration } = await runRace(race, commandOf(driver));
+  const { violations, leaks } = await runRace(race, commandOf(driver));
   expect(violations, name).toEqual([]);
-  unlessStalled(duration, CANCELED_OPEN_MS, () => expect(leaks, name).toEqual([]));
-  // On a busy machine the response may have come too late. A defective client leaks in each run, and so fails.
-  if (leaks.length > 0) throw new Inconclusive(`${driver}: ${leaks.join(", ")}`);
+  for (const { error } of leaks) error.message = `${driver}: ${error.message}`;
+  throwWorst(leaks.map(({ error }) => error));
 }
 
 function testRaces(what: string, races: Readonly<Record<string, Pick<Race, "run">>>): void {

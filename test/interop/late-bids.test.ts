@@ -99,7 +99,7 @@ async function countLateBids(fault: Fault, release?: Release): Promise<number | 
 
 async function conclusiveCount(...given: Parameters<typeof countLateBids>): Promise<number> {
   let count: number | null = null;
-  await untilConclusive(3, async () => {
+  await untilConclusive(3, "the fault began after the deadline", async () => {
     await closeAll();
     count = await countLateBids(...given);
     return count !== null;

@@ -1,6 +1,7 @@
 // A balancer gives each request to another node. Feeds and the order of a publisher's messages must survive that.
 import { expect, test } from "bun:test";
-import { conclusively, Inconclusive } from "../kit/real-time.ts";
+import { conclusively } from "../kit/real-time.ts";
+import { StallMeter } from "../kit/stall-meter.ts";
 import { until } from "../kit/wait.ts";
 import { Cluster, type Node } from "../process/processes.ts";
 import { Consumer } from "./client-trial/consumer.ts";
@@ -55,6 +56,7 @@ async function checkTopic(
   // A young node may open its streams to the others after the confirmation, and then reports a gap.
   await until("messages arrive", topic.flowsAgain(), WAIT_MS);
   const before = topic.counts();
+  using stalls = new StallMeter(() => [...nodes, ...drivers]);
   await until(
     "many messages are sent",
     () => topic.counts().messages >= before.messages + MESSAGES,
@@ -63,10 +65,11 @@ async function checkTopic(
   await topic.stop();
   expect(await topic.violations(WAIT_MS)).toEqual([]);
   const after = topic.counts();
-  const slowestMs = topic.slowestCallMs(before.messages);
-  if (after.gaps > before.gaps && slowestMs > STALL_MS)
-    throw new Inconclusive(`a gap has come beside a call of ${Math.round(slowestMs)} ms`);
-  expect(after).toMatchObject({ gaps: before.gaps, "failed messages": 0 });
+  expect(after["failed messages"]).toBe(0);
+  // The machine often stalls a process under this load, but rarely holds up a message.
+  if (after.gaps > before.gaps && topic.slowestCallMs(before.messages) > STALL_MS)
+    throw stalls.errorFor("a subscriber has a gap", STALL_MS);
+  expect(after.gaps).toBe(before.gaps);
   for (const published of await metricOf(nodes, "hedgerow_topic_published_total"))
     expect(published).toBeGreaterThan(MESSAGES / 4);
 }

@@ -23,6 +23,7 @@ const PATIENCE_MS = 180_000;
 const FLAGS = ["--lease", "5s"];
 /** A longer stall can make calls time out. */
 const TOLERATED_MS = 1_000;
+const CALLERS = 64;
 const KEY = "counter";
 const UNKNOWN_OUTCOMES = ["timeout", "outcome_unknown", "stopped"];
 
@@ -102,14 +103,14 @@ function violationsOf(calls: readonly Call[], counter: number): string[] {
   return Object.entries(checks).flatMap(([violation, isFound]) => (isFound ? violation : []));
 }
 
-/** 64 callers make the calls. After a quarter of them the leader, which all drivers call, is killed. */
+/** CALLERS make the calls. After a quarter of them the leader, which all drivers call, is killed. */
 async function runThroughCrash(total: number, env: Load["env"] = {}) {
   await using cluster = await Cluster.start({ store: await POSTGRES.make(), flags: FLAGS });
   const nodes = await cluster.leaderAndFollowers();
   const share = (count: number, language: Language) =>
     Math.floor((count + LANGUAGES.indexOf(language)) / LANGUAGES.length);
   const drivers = await startDrivers(nodes, (language) => ({
-    callers: share(64, language),
+    callers: share(CALLERS, language),
     calls: share(total, language),
     env,
   }));
@@ -118,7 +119,7 @@ async function runThroughCrash(total: number, env: Load["env"] = {}) {
   await until("a quarter of the calls", () => calls().length >= total / 4, PATIENCE_MS);
   nodes[0].signal("SIGKILL");
   const acknowledged = () => calls().length - failuresOf(calls()).length;
-  const beforeCrash = acknowledged();
+  const [beforeCrash, remaining] = [acknowledged(), total - calls().length];
   for (const driver of Object.values(drivers)) await driver.ended();
   report(drivers, startedAt);
   expect(calls()).toHaveLength(total);
@@ -130,6 +131,8 @@ async function runThroughCrash(total: number, env: Load["env"] = {}) {
     violations: violationsOf(calls(), Number(entries?.[0]?.value ?? 0)),
     acknowledged: acknowledged(),
     afterCrash: acknowledged() - beforeCrash,
+    /** Whether all calls had begun before the crash. */
+    isCrashLate: remaining <= CALLERS,
   };
 }
 
@@ -139,12 +142,13 @@ POSTGRES.describe("updates of one counter", () => {
       `64 callers in three processes make 2,000 through a leader's crash, and each counts once: run ${run}`,
       async () => {
         const stopwatch = new Stopwatch();
-        const { violations, acknowledged, afterCrash } = await runThroughCrash(2_000);
+        const { violations, acknowledged, afterCrash, isCrashLate } = await runThroughCrash(2_000);
         expect(violations).toEqual([]);
         unlessStalled(stopwatch.read(), TOLERATED_MS, () =>
           expect(acknowledged).toBeGreaterThanOrEqual(0.99 * 2_000),
         );
-        if (afterCrash === 0) throw new Inconclusive("no update was acknowledged after the crash");
+        if (isCrashLate) throw new Inconclusive("all updates had begun before the crash");
+        expect(afterCrash).toBeGreaterThan(0);
       },
     );
   }

@@ -9,6 +9,7 @@ import {
   missedBoundError,
   realTimeTests,
   Stopwatch,
+  throwWorst,
   untilConclusive,
 } from "./real-time.ts";
 
@@ -32,12 +33,14 @@ describe("untilConclusive", () => {
         violate();
         return false;
       });
-    await expect(untilConclusive(5, attempt)).rejects.toThrow("two leaders");
+    await expect(untilConclusive(5, "too early", attempt)).rejects.toThrow("two leaders");
     expect(attempt).toHaveBeenCalledTimes(2);
   });
 
   test("no attempt is conclusive: the test fails", async () => {
-    await expect(untilConclusive(3, async () => false)).rejects.toThrow("none of 3 attempts");
+    await expect(untilConclusive(3, "too early", async () => false)).rejects.toThrow(
+      "none of 3 attempts was conclusive: too early",
+    );
   });
 });
 
@@ -70,6 +73,12 @@ describe("conclusively", () => {
     await expect(conclusively(run)).rejects.toThrow("a control");
     expect(run).toHaveBeenCalledTimes(MAX_RUNS);
   });
+});
+
+test("one symptom has a stall, and a later one has none: throwWorst throws the later", () => {
+  const errors = [new Inconclusive("a control"), new Error("a leak")];
+  expect(() => throwWorst(errors)).toThrow("a leak");
+  expect(() => throwWorst(errors.slice(0, 1))).toThrow(Inconclusive);
 });
 
 describe("realTimeTests", () => {

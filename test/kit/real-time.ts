@@ -12,7 +12,10 @@ export const MAX_RUNS = 5;
 /** Maximum milliseconds to wait for a condition, whatever its bound. */
 const GIVE_UP_MS = 60_000;
 
-/** The run has shown neither a violation nor the promise. Throw it only after the run's checks of safety. */
+/**
+ * The machine has stalled, as measured here or in stall-meter.ts, or the intended race did not occur. A symptom of the
+ * product is evidence of neither. Throw it only after the run's checks of safety.
+ */
 export class Inconclusive extends Error {}
 
 export interface Duration {
@@ -93,7 +96,7 @@ export function describeTimed(name: string, tests: () => void): void {
   if (TIMED) describe(name, tests);
 }
 
-/** Prints the line by which the gate and the long run count inconclusive runs. */
+/** Prints the line by which CI and the extended suite list an inconclusive run. */
 export function reportInconclusive(reason: string): void {
   process.stderr.write(`inconclusive: ${reason.split("\n")[0]}\n`);
 }
@@ -105,6 +108,12 @@ export async function allConclusive<T>(parts: readonly Promise<T>[]): Promise<T[
       throw outcome.reason;
   }
   return Promise.all(parts);
+}
+
+/** Throws one of the errors, if there are any. An inconclusive one must not hide a violation. */
+export function throwWorst(errors: readonly Error[]): void {
+  const worst = errors.find((error) => !(error instanceof Inconclusive)) ?? errors[0];
+  if (worst !== undefined) throw worst;
 }
 
 /** Calls `run` again while it throws `Inconclusive`, after `reset`. Throws the error of the last run. */
@@ -124,18 +133,19 @@ export async function conclusively(
 }
 
 /**
- * Calls `attempt` until it returns true. It returns false if its fault missed the moment, and only after its checks of
- * safety. An attempt that throws is the last.
+ * Calls `attempt` until it returns true. It returns false if its race did not occur, and only after its checks of
+ * safety. `reason` says how it has seen that. An attempt that throws is the last.
  */
 export async function untilConclusive(
   attempts: number,
+  reason: string,
   attempt: () => Promise<boolean>,
 ): Promise<void> {
   for (let i = 0; i < attempts; i++) {
     if (await attempt()) return;
-    reportInconclusive("the fault missed its moment");
+    reportInconclusive(reason);
   }
-  throw new Error(`none of ${attempts} attempts was conclusive`);
+  throw new Error(`none of ${attempts} attempts was conclusive: ${reason}`);
 }
 
 /**

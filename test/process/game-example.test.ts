@@ -89,7 +89,7 @@ async function move(page: Page, square: number, pages: readonly Page[]): Promise
 testInBrowser(
   "the game goes on in both browsers after the owner's pod is killed in the middle of a turn",
   () =>
-    untilConclusive(3, async () => {
+    untilConclusive(3, "the kill missed the owner or the turn", async () => {
       const folder = await temporaryFolder();
       const pods = [await startPod(folder), await startPod(folder), await startPod(folder)];
       const server = ["--server", pods.map(({ node }) => node.url).join()];

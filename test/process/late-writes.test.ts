@@ -38,7 +38,7 @@ function client(...nodes: ServedNode[]) {
 
 describe("the leader is suspended with a copy of a write", () => {
   test("a put finds the key that is deleted later: its outcome is unknown, also on the command line", () =>
-    untilConclusive(5, async () => {
+    untilConclusive(5, "the follower sent the leader no copy", async () => {
       const { leader, follower, suspend } = await startNodes();
       const cluster = client(follower);
       for (const key of ["a", "b"]) await cluster.put(key, "first");

@@ -6,7 +6,7 @@ import { TcpProxy } from "../kit/tcp-proxy.ts";
 import { countWaiters, HOLD, HoldCommand, inLine } from "./hold-command.ts";
 import { BINARY, Cluster, type Node, UNPROTECTED_BINARY } from "./processes.ts";
 import { until } from "../kit/wait.ts";
-import { describeOnStores, type StoreKind } from "./stores.ts";
+import { describeOnStores, LOCKED_STORE, requireLockedStore, type StoreKind } from "./stores.ts";
 
 /** Much longer than a hand-over, much shorter than the lease. */
 const AT_ONCE_MS = 3_000;
@@ -121,7 +121,7 @@ describeOnStores("hedgerow lock", (kind) => {
       const [leader, second, third] = nodes;
       const put = (token: string, id: string) =>
         leader.call("Put", { key: "guarded", value: id, id, fence: { name: "jobs", token } });
-      await untilConclusive(kind.pauseAttempts, async () => {
+      await untilConclusive(kind.pauseAttempts, LOCKED_STORE, async () => {
         const first = lock(second, HOLD, ...ENDING_LEASE);
         const { claim: stale, pid } = await first.held();
         second.signal("SIGSTOP");
@@ -131,7 +131,8 @@ describeOnStores("hedgerow lock", (kind) => {
         expect(first.stderr).toMatch(/^hedgerow lock: .*: lost, SIGTERM to the command \(\w+\)\n$/);
         const next = lock(third, HOLD, "--lease", `${KEPT_LEASE_MS}ms`);
         const taken = await next.heldOrNull(kind.takeOverWaitMs);
-        if (taken !== null) {
+        if (taken === null) requireLockedStore(second);
+        else {
           expect(Number(taken.claim)).toBeGreaterThan(Number(stale));
           expect(await put(stale, "stale")).toMatchObject({ ok: false });
           expect(await put(taken.claim, "fresh")).toMatchObject({ ok: true });
@@ -150,7 +151,7 @@ describeOnStores("hedgerow lock", (kind) => {
     const nodes = await startNodes(kind);
     const [, second, third] = nodes;
     await using relay = await TcpProxy.before(new URL(second.url).host);
-    await untilConclusive(kind.pauseAttempts, async () => {
+    await untilConclusive(kind.pauseAttempts, LOCKED_STORE, async () => {
       const release = relay.holdBack();
       const script = 'echo "claim $HEDGEROW_LOCK_TOKEN"';
       const first = lock({ url: `http://${relay.host}` }, script, ...ENDING_LEASE);
@@ -158,6 +159,7 @@ describeOnStores("hedgerow lock", (kind) => {
       second.signal("SIGSTOP");
       const next = lock(third, HOLD, "--lease", `${KEPT_LEASE_MS}ms`);
       const taken = await next.heldOrNull(kind.takeOverWaitMs);
+      if (taken === null) requireLockedStore(second);
       release();
       await Bun.sleep(1_000);
       expect(first.stdout).toBe("");
@@ -201,7 +203,7 @@ describeOnStores("hedgerow lock without protections", (kind) => {
   test(
     "control: without deadline checks two programs hold the lock after a suspension",
     () =>
-      untilConclusive(10, async () => {
+      untilConclusive(10, "the control has had no two holders", async () => {
         const [, second, third] = await startNodes(kind, UNPROTECTED_BINARY);
         const first = lock(second, HOLD, ...ENDING_LEASE);
         const { pid } = await first.held();

@@ -11,9 +11,9 @@ import {
   MAX_RUNS,
   Stopwatch,
   TIMED,
-  untilConclusive,
 } from "../kit/real-time.ts";
-import { BINARY, Cluster, type Node } from "./processes.ts";
+import { StallMeter } from "../kit/stall-meter.ts";
+import { BINARY, Cluster, LINK_STALL_MS, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 
 const KILLS = 3;
@@ -198,8 +198,7 @@ describeTimed("callers with the default timeouts", () => {
   );
 });
 
-/** Returns false if a stall has ended a stream, since a node cannot tell that from a fault. */
-async function callWithoutLeader(): Promise<boolean> {
+async function callWithoutLeader(): Promise<void> {
   // The default timeouts outlast a fail-over at the default lease by only 3 s.
   await using cluster = await Cluster.start({ lease: TIMED ? "" : "3s" });
   const [leader, other] = await cluster.leaderAndFollowers();
@@ -222,6 +221,7 @@ async function callWithoutLeader(): Promise<boolean> {
     const child = Bun.spawn([BINARY, ...words], { env, stdout: "ignore", stderr: "pipe" });
     if ((await child.exited) !== 0) throw new Error(await new Response(child.stderr).text());
   };
+  using stalls = new StallMeter(() => cluster.living);
   leader.signal("SIGKILL");
   await leader.exited();
 
@@ -249,13 +249,12 @@ async function callWithoutLeader(): Promise<boolean> {
     const outcome = outcomes[i];
     return outcome?.status === "rejected" ? [`${name}: ${outcome.reason}`] : [];
   });
-  const isStall = (failure: string) => !TIMED && failure.includes("no data from");
-  expect(failed.filter((failure) => !isStall(failure))).toEqual([]);
-  return failed.length === 0;
+  expect(failed.filter((failure) => !failure.includes("no data from"))).toEqual([]);
+  if (failed.length > 0) throw stalls.errorFor(failed.join(", "), LINK_STALL_MS);
 }
 
 test(
   "without a leader every kind of call waits for the next leader, and succeeds",
-  () => untilConclusive(MAX_RUNS, callWithoutLeader),
+  () => conclusively(callWithoutLeader),
   MAX_RUNS * 120_000,
 );

@@ -5,7 +5,7 @@ import { Callers } from "./faults/callers.ts";
 import { type Put, type PutResult, Recorder } from "./faults/recorder.ts";
 import { BINARY, Cluster, type Entry, type Node, UNPROTECTED_BINARY } from "./processes.ts";
 import { until } from "../kit/wait.ts";
-import { describeOnStores, type StoreKind } from "./stores.ts";
+import { describeOnStores, LOCKED_STORE, requireLockedStore, type StoreKind } from "./stores.ts";
 
 const LEASE_MS = 2_000;
 const REGISTERS = 16;
@@ -94,6 +94,7 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
       token = Number(status.token);
     await Bun.sleep(50);
   }
+  if (token === Infinity) requireLockedStore(former);
   // From now on only the former leader can write.
   await registers.stop();
   former.signal("SIGCONT");
@@ -139,7 +140,7 @@ describeOnStores("a suspended leader", (kind) => {
     `after twice its lease under load, the leader resumes and writes nothing for other nodes (${RUNS} runs)`,
     async () => {
       for (let run = 0; run < RUNS; run++) {
-        await untilConclusive(kind.pauseAttempts, async () => {
+        await untilConclusive(kind.pauseAttempts, LOCKED_STORE, async () => {
           const findings = await pauseLeader(kind, BINARY);
           if (findings !== null) expect(findings).toEqual({ stale: [], lost: [], log: [] });
           return findings !== null;
@@ -152,11 +153,15 @@ describeOnStores("a suspended leader", (kind) => {
   test(
     "control: without fencing and deadline checks the leader writes, and updates are lost",
     () =>
-      untilConclusive(CONTROL_RUNS * kind.pauseAttempts, async () => {
-        const { stale = [], lost = [] } = (await pauseLeader(kind, UNPROTECTED_BINARY)) ?? {};
-        console.log(`control: ${stale.length} stale writes, ${lost.length} lost updates`);
-        return stale.length > 0 && lost.length > 0;
-      }),
+      untilConclusive(
+        CONTROL_RUNS * kind.pauseAttempts,
+        "the control's pause has met no write",
+        async () => {
+          const { stale = [], lost = [] } = (await pauseLeader(kind, UNPROTECTED_BINARY)) ?? {};
+          console.log(`control: ${stale.length} stale writes, ${lost.length} lost updates`);
+          return stale.length > 0 && lost.length > 0;
+        },
+      ),
     CONTROL_RUNS * kind.pauseAttempts * 120_000,
   );
 });

@@ -106,7 +106,7 @@ export class Node {
   stderr = "";
 
   constructor(
-    private readonly folder: string,
+    readonly folder: string,
     readonly place: Place,
     private readonly flags: readonly string[],
     private readonly binary: string,
@@ -218,6 +218,9 @@ export interface ClusterOptions {
   /** One for each node. Default: free ports of 127.0.0.1. */
   readonly places?: readonly Place[];
 }
+
+/** A stall from which a node may take its link to another for broken, and end its streams. */
+export const LINK_STALL_MS = 1_000;
 
 /** Nodes on one store, in a temporary folder. Disposing kills the nodes and removes the folder. */
 export class Cluster implements AsyncDisposable {

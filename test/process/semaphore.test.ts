@@ -14,7 +14,7 @@ import {
 import { after, countWaiters, HOLD, HoldCommand, inLine } from "./hold-command.ts";
 import { Cluster, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
-import { describeOnStores, type StoreKind } from "./stores.ts";
+import { describeOnStores, LOCKED_STORE, requireLockedStore, type StoreKind } from "./stores.ts";
 
 /** Much longer than a hand-over, much shorter than a permit's lease. */
 const AT_ONCE_MS = 3_000;
@@ -126,7 +126,7 @@ describeOnStores("semaphores", (kind) => {
     async () => {
       const nodes = await startNodes(kind, SHORT_LEASE_MS);
       const [, second, third] = nodes;
-      await untilConclusive(kind.pauseAttempts, async () => {
+      await untilConclusive(kind.pauseAttempts, LOCKED_STORE, async () => {
         const first = semaphore(second, HOLD);
         const { pid } = await first.held();
         const next = semaphore(third, `${after(pid)}; ${HOLD}`);
@@ -141,6 +141,7 @@ describeOnStores("semaphores", (kind) => {
         );
         const taken = await next.heldOrNull(kind.takeOverWaitMs);
         const handOver = sinceLoss.read();
+        if (taken === null) requireLockedStore(second);
         second.signal("SIGCONT");
         next.signal("SIGTERM");
         await next.ended();

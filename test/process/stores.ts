@@ -1,5 +1,8 @@
 // The stores that clusters of real processes are tested on.
+import { Database, SQLiteError } from "bun:sqlite";
 import { describe } from "bun:test";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { LONG } from "../kit/long.ts";
 import { TIMED } from "../kit/real-time.ts";
 import { describeWithPostgres } from "../kit/postgres/rule.ts";
@@ -63,6 +66,27 @@ export const SQLITE: StoreKind = {
   pauseAttempts: 10,
   takeOverWaitMs: 20_000,
 };
+
+/** The reason for which an attempt to suspend a node is repeated. */
+export const LOCKED_STORE = "the node was suspended within a transaction of SQLite";
+
+/** Call it if no node takes over from a suspended one. Throws unless that node keeps SQLite's file locked. */
+export function requireLockedStore({ folder }: { readonly folder: string }): void {
+  const path = join(folder, "hedgerow.db");
+  if (existsSync(path)) {
+    using database = new Database(path);
+    database.run("PRAGMA busy_timeout = 2000"); // outlasts the transactions of running nodes
+    try {
+      database.run("BEGIN IMMEDIATE; ROLLBACK");
+    } catch (error) {
+      if (error instanceof SQLiteError && error.code?.startsWith("SQLITE_BUSY")) return;
+      throw error;
+    }
+  }
+  throw new Error(
+    "no node has taken over from the suspended one, although the store is not locked",
+  );
+}
 
 /** The database in an emulator. */
 export function onSpanner(host: string, path: string): ServedStore {

@@ -1,13 +1,7 @@
 import { expect } from "bun:test";
-import {
-  expectWithin,
-  realTimeTests,
-  reportInconclusive,
-  TIMED,
-  timeUntil,
-  within,
-} from "../kit/real-time.ts";
-import { Cluster, type Node } from "./processes.ts";
+import { expectWithin, realTimeTests, timeUntil, within } from "../kit/real-time.ts";
+import { StallMeter } from "../kit/stall-meter.ts";
+import { Cluster, LINK_STALL_MS, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { type ClientStream, StreamClient } from "./stream-client.ts";
 
@@ -26,19 +20,18 @@ async function chat(stream: ClientStream): Promise<void> {
 
 /** Opens the streams, and waits until each of `nodes` counts them. */
 async function openMany(client: StreamClient, ...nodes: Node[]): Promise<ClientStream[]> {
+  using stalls = new StallMeter(() => nodes);
   const open = () => {
     const stream = client.open("StreamToLeader");
     void chat(stream);
     return stream;
   };
-  let streams = Array.from({ length: STREAMS }, open);
+  const streams = Array.from({ length: STREAMS }, open);
   await until("all flow", async () => {
     const counts = await Promise.all(nodes.map(streamsOf));
-    // A node cannot tell a stall of 2 s from a fault.
-    if (!TIMED && streams.some(({ end }) => end !== null)) {
-      reportInconclusive("streams ended before the fault");
-      streams = streams.map((stream) => (stream.end === null ? stream : open()));
-    }
+    const ended = streams.find(({ end }) => end !== null);
+    if (ended !== undefined)
+      throw stalls.errorFor(`a stream has ended before the fault: ${ended.end}`, LINK_STALL_MS);
     const isFlowing = ({ received, end }: ClientStream) => received.length >= 4 && end === null;
     return streams.every(isFlowing) && counts.every((count) => count === STREAMS);
   });
@@ -84,7 +77,7 @@ testInRealTime(
     for (const [i, signal] of (["SIGKILL", "SIGSTOP"] as const).entries()) {
       const caller = callers[i] as Node;
       using client = new StreamClient(caller.url);
-      await openMany(client, leader);
+      await openMany(client, caller, leader);
       caller.signal(signal);
       await noStreams(leader);
     }

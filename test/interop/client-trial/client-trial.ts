@@ -1,5 +1,6 @@
-import { conclusively, type Duration, Inconclusive, Stopwatch } from "../../kit/real-time.ts";
+import { conclusively, type Duration, Stopwatch } from "../../kit/real-time.ts";
 import { random } from "../../kit/seeds.ts";
+import { StallMeter } from "../../kit/stall-meter.ts";
 import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { Callers } from "../../process/faults/callers.ts";
@@ -32,6 +33,8 @@ const WAIT_MS = 120_000;
 const POLL_MS = 50;
 /** A driver exits if the start of a watch or the declaration of its schedule times out. */
 const START_TIMEOUT = /^the driver of \w+ has exited.*(\(timeout\)|code: 'timeout')/s;
+/** A shorter stall lets no call time out. */
+const START_STALL_MS = 2_000;
 /** The `lease` in a node's response, for the drivers' lock of 4 s. */
 const GRANTED_MS = 3_500;
 /** Average pause between two turns of a recorded caller, in milliseconds. */
@@ -111,9 +114,10 @@ export class ClientTrial implements AsyncDisposable {
     await conclusively(async () => {
       await using onFailure = new AsyncDisposableStack();
       trial = onFailure.use(await ClientTrial.#spawn(command, addressing));
+      using stalls = trial.measureStalls();
       await trial.recovered().catch((error: Error) => {
         if (!START_TIMEOUT.test(error.message)) throw error;
-        throw new Inconclusive("a driver's first call has timed out", { cause: error });
+        throw stalls.errorFor(`a driver's first call has timed out\n${error}`, START_STALL_MS);
       });
       onFailure.move();
     });
@@ -147,6 +151,10 @@ export class ClientTrial implements AsyncDisposable {
     }
     const topic = await TopicTraffic.start(drivers, MESSAGE_PAUSE_MS);
     return new ClientTrial(cluster, service, drivers, topic, resources.move());
+  }
+
+  measureStalls(): StallMeter {
+    return new StallMeter(() => [...this.cluster.nodes, ...this.drivers]);
   }
 
   until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {

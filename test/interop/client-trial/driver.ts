@@ -29,6 +29,10 @@ export class Driver<Event extends { readonly event: string }> implements Endpoin
     void this.#collectLog();
   }
 
+  get pid(): number {
+    return this.#child.pid;
+  }
+
   get running(): boolean {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }

@@ -9,7 +9,7 @@ export async function expectSymptom(
   provoke: () => Promise<readonly string[]>,
 ): Promise<void> {
   let found = "";
-  await untilConclusive(ATTEMPTS, async () => {
+  await untilConclusive(ATTEMPTS, `a control's defect has not shown as ${symptom}`, async () => {
     found = (await provoke()).join("\n");
     return symptom.test(found);
   }).catch((cause: Error) => {

@@ -17,6 +17,8 @@ const LOCK_REQUEST = "\n\x05trial\x10\xa0\x1f";
 const CUT_AFTER_MS = 5_500;
 /** Several leases. The request of a waiter that has no grant by then has timed out. */
 const GRANT_MS = 20_000;
+/** A shorter stall cannot make the waiter's request end before the cut lease. */
+const GRANT_STALL_MS = 1_000;
 
 /** Time in which a node makes the calls of a batch. */
 const BATCH_MS = 100;
@@ -46,6 +48,7 @@ export const lateRenewal: Fault = async (trial, holder) => {
 /** A client that counts from the reply that grants it the lock works beside the next holder. */
 export const lateGrant: Fault = async (trial) => {
   await conclusively(async () => {
+    using stalls = trial.measureStalls();
     const holder = await trial.holder();
     const [waiter, formerToken] = [trial.rivalOf(holder), holder.token];
     const nextRequest = () =>
@@ -64,9 +67,10 @@ export const lateGrant: Fault = async (trial) => {
     const granted = await trial.tokenAfter(formerToken, GRANT_MS);
     holder.reconnect();
     if (granted === null) {
+      const error = stalls.errorFor("the nodes have listed no grant to the waiter", GRANT_STALL_MS);
       for (const release of releases) release();
       await trial.recovered();
-      throw new Inconclusive("the nodes have listed no grant to the waiter");
+      throw error;
     }
     await trial.holder(waiter);
     const hasArrived = eventsOf(waiter.events, "held").some(({ token }) => token === granted);

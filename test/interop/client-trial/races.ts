@@ -1,5 +1,6 @@
 // Faults that need an exact order of events, and so get two quiet nodes of their own.
-import { type Duration, Stopwatch } from "../../kit/real-time.ts";
+import { Inconclusive } from "../../kit/real-time.ts";
+import { StallMeter } from "../../kit/stall-meter.ts";
 import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import {
@@ -21,6 +22,10 @@ const WIND_DOWN_MS = 1_500;
 const CROSSING_MS = 100;
 /** Time after a cancellation at which a client has not yet aborted its request. */
 const STILL_OPEN_MS = 750;
+/** Time for which a client waits for the response to a canceled request. A later grant ends with its lease. */
+const CANCELED_OPEN_MS = 1_000;
+/** A shorter stall lets no response miss that time. */
+const TOLERATED_STALL_MS = 700;
 /** Time within which a claim that nobody uses must be released. Far below its lease. */
 const RELEASED_MS = 4_000;
 /** Time for the end of a request, which HTTP/2 sends in a frame of its own. Far below the timeout of an attempt. */
@@ -33,8 +38,11 @@ export interface Scene {
   readonly recorder: Recorder;
   /** Broken promises that no stall of the machine can excuse. */
   readonly violations: string[];
-  /** Broken promises that a stall can cause: claims that were not released in time, and waits that ended late. */
-  readonly leaks: string[];
+  /**
+   * Records a broken promise that a stall can cause: a claim that is still held, or a late wait. With `interruptedAt`,
+   * a short stall counts only near that time.
+   */
+  leak(symptom: string, interruptedAt?: number): void;
   /** Starts a driver with the addresses of these nodes, and waits until it has connected. */
   startDriver(...nodes: Node[]): Promise<DriverProcess>;
   /** The same with one host:port. */
@@ -49,22 +57,41 @@ export interface Race {
   readonly defect: CodeChange;
 }
 
+export interface RaceOutcome {
+  readonly violations: readonly string[];
+  /** `error` is inconclusive if the machine had stalled. */
+  readonly leaks: readonly { readonly symptom: string; readonly error: Error }[];
+}
+
+function leakError(stalls: StallMeter, symptom: string, interruptedAt?: number): Error {
+  if (interruptedAt === undefined) return stalls.errorFor(symptom, TOLERATED_STALL_MS);
+  const [from, to] = [interruptedAt - CANCELED_OPEN_MS, interruptedAt + CANCELED_OPEN_MS];
+  const error = stalls.errorFor(symptom, TOLERATED_STALL_MS, from, to);
+  // A much longer stall can delay the release itself.
+  return error instanceof Inconclusive ? error : stalls.errorFor(symptom, RELEASED_MS / 2, from);
+}
+
 export async function runRace(
   race: Pick<Race, "run">,
   command: readonly string[],
-): Promise<Pick<Scene, "violations" | "leaks"> & { readonly duration: Duration }> {
+): Promise<RaceOutcome> {
   using _ = await clusterPermit();
   await using resources = new AsyncDisposableStack();
   const cluster = resources.use(await Cluster.start({ nodes: 2, flags: LONG_LEASE }));
   await cluster.settled(WAIT_MS);
   const [leader, follower] = await cluster.leaderAndFollowers();
   const recorder = new Recorder();
+  // A driver counts once it has connected: its start needs much CPU time, and no race depends on it.
+  const drivers: DriverProcess[] = [];
+  using stalls = new StallMeter(() => [leader, follower, ...drivers]);
+  const leaks: RaceOutcome["leaks"][number][] = [];
   const startDriverAt = async (...hosts: string[]) => {
     const driver = resources.use(
       new DriverProcess(command, "a", await proxiesBefore(hosts, resources)),
     );
     const answer = await driver.call("Get", { key: "any", limit: "0" }, WAIT_MS);
     if (!answer.ok) throw new Error(`the driver cannot read: ${answer.message}`);
+    drivers.push(driver);
     return driver;
   };
   const scene: Scene = {
@@ -73,14 +100,13 @@ export async function runRace(
     follower,
     recorder,
     violations: [],
-    leaks: [],
+    leak: (symptom, at) => void leaks.push({ symptom, error: leakError(stalls, symptom, at) }),
     startDriver: (...nodes) => startDriverAt(...nodes.map(({ place }) => place.http)),
     startDriverAt,
   };
-  const stopwatch = new Stopwatch();
   await race.run(scene);
   const violations = [...scene.violations, ...(await recorder.violations(leader))];
-  return { violations, leaks: scene.leaks, duration: stopwatch.read() };
+  return { violations, leaks };
 }
 
 /** Numbers of the holders and waiters of a lock or semaphore. */
@@ -159,19 +185,23 @@ export async function isHeld(scene: Scene, name: string): Promise<boolean> {
   return Boolean((await claimOf(scene, name)).held);
 }
 
-/** Records the leak unless the claim becomes free, or `isPassedOn` returns true. */
+/** Returns whether the claim becomes free, or `isPassedOn` returns true. Otherwise it records the leak. */
 export async function expectFree(
   scene: Scene,
   name: string,
   leak: string,
   isPassedOn = () => false,
-): Promise<void> {
-  const deadline = performance.now() + RELEASED_MS;
+): Promise<boolean> {
+  const [interruptedAt, deadline] = [Date.now(), performance.now() + RELEASED_MS];
   // Only a read that begins after the deadline shows a leak.
   for (let isLate = false; (await isHeld(scene, name)) && !isPassedOn();) {
-    if (isLate) return void scene.leaks.push(leak);
+    if (isLate) {
+      scene.leak(leak, interruptedAt);
+      return false;
+    }
     isLate = performance.now() > deadline;
   }
+  return true;
 }
 
 const REFUSED_WRITES =
@@ -204,11 +234,11 @@ export const SHORT_RACES: Readonly<Record<string, Race>> = {
       holder.signal("SIGTERM");
       await Promise.all([call, ...writes, eventOf(holder, "closed")]);
       const hasBegun = () => eventsOf(waiter.events, "began").length > 0;
-      await expectFree(scene, name, "a lock is held after the close of its holder", hasBegun);
-      if (scene.leaks.length > 0 && !hasBegun()) return;
+      const leak = "a lock is held after the close of its holder";
+      if (!(await expectFree(scene, name, leak, hasBegun)) && !hasBegun()) return;
       const answer = await waiting;
       if (!answer.ok && !hasBegun())
-        return void scene.leaks.push(`the waiter has got no lock: ${answer.message}`);
+        return scene.leak(`the waiter has got no lock: ${answer.message}`);
       const lateMs = (await eventOf(holder, "ended")).at - (await eventOf(waiter, "began")).at;
       if (lateMs > 0)
         scene.violations.push(`a closing holder worked ${lateMs} ms after the next holder began`);

@@ -1,5 +1,5 @@
 // The race in which a node falls silent between a grant and its first renewal.
-import { allConclusive, Inconclusive, TIMED } from "../../kit/real-time.ts";
+import { TIMED } from "../../kit/real-time.ts";
 import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { type FailedWait, lateWaits } from "./checks.ts";
 import type { DriverProcess } from "./driver-process.ts";
@@ -38,9 +38,8 @@ async function waitAtSilentNode(
   const answer = await call;
   if (answer.ok) scene.violations.push(`${name} is held without a renewal`);
   else if (answer.code === "internal") scene.violations.push(answer.message);
-  else if (!isSilent)
-    throw new Inconclusive(`${name} has ended before its first renewal: ${answer.message}`);
-  scene.leaks.push(...lateWaits(driver.failedWaits, MARGIN_MS));
+  else if (!isSilent) scene.leak(`${name} has ended before its first renewal: ${answer.message}`);
+  for (const late of lateWaits(driver.failedWaits, MARGIN_MS)) scene.leak(late);
 }
 
 /** Waits for a lock and a permit end by their timeout and by a cancellation, each in a driver of its own. */
@@ -52,5 +51,5 @@ export async function silentConfirmation(scene: Scene): Promise<void> {
       waits.push(() => waitAtSilentNode(scene, driver, method, end));
     }
   }
-  await allConclusive(waits.map((wait) => wait()));
+  await Promise.all(waits.map((wait) => wait()));
 }

@@ -57,7 +57,7 @@ describeOnStores("without fence and deadline checks", (kind) => {
   test(
     "control: the checkers find two holders of a lock, too many permits, and histories out of order",
     () =>
-      untilConclusive(MAX_TRIES, async () => {
+      untilConclusive(MAX_TRIES, "the control's holders have not interleaved", async () => {
         const violations = await stopHolder(kind);
         if (violations === null) return false;
         const found = (text: string) => violations.filter((each) => each.includes(text)).length;

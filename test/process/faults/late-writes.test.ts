@@ -36,11 +36,15 @@ test.concurrent(
         return isUnknown ? node.call<T>(method, request, timeoutMs) : answer;
       },
     });
-    return untilConclusive(CONTROL_ATTEMPTS, async () => {
-      const found = (await pauseLeader(repeating)).join("\n");
-      return CONDITIONAL_WRITES.every((method) =>
-        new RegExp(`^${method}-\\d+ is there, though refused: conflict`, "m").test(found),
-      );
-    });
+    return untilConclusive(
+      CONTROL_ATTEMPTS,
+      "the control's pause has missed a kind of write",
+      async () => {
+        const found = (await pauseLeader(repeating)).join("\n");
+        return CONDITIONAL_WRITES.every((method) =>
+          new RegExp(`^${method}-\\d+ is there, though refused: conflict`, "m").test(found),
+        );
+      },
+    );
   },
 );

@@ -62,7 +62,7 @@ async function start(route: Route, lease: string) {
   return { network, cluster, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
-/** Returns whether both puts were acknowledged while the first attempt was lost. */
+/** Returns whether the first attempt was lost. */
 async function overtakeLostPut(route: Route): Promise<boolean> {
   // The leader's term outlasts the loss. A new term's token would refuse the late statement.
   await using world = await start(route, "60s");
@@ -85,7 +85,8 @@ async function overtakeLostPut(route: Route): Promise<boolean> {
   await network.retransmitted();
   await Bun.sleep(STATEMENT_MS);
   expect(await recorder.violations(follower)).toEqual([]);
-  return dropped > 0 && recorder.acknowledged === 3;
+  expect(recorder.acknowledged).toBe(3);
+  return dropped > 0;
 }
 
 /** Returns whether the direct put was acknowledged while the leader's put waited for its response. */
@@ -115,7 +116,7 @@ describeUnless(MISSING_FOR_PACKET_LOSS, "with network namespaces", () => {
   describeOnRoutes("packet loss", (route) => {
     test(
       "the first attempt of a noAppend put arrives after a newer put: the newer value stays",
-      () => untilConclusive(MAX_TRIES, () => overtakeLostPut(route)),
+      () => untilConclusive(MAX_TRIES, "no packet was lost", () => overtakeLostPut(route)),
       MAX_TRIES * 180_000,
     );
 
@@ -123,7 +124,8 @@ describeUnless(MISSING_FOR_PACKET_LOSS, "with network namespaces", () => {
     if (route.name === "direct")
       test(
         "a noAppend put loses its response, and a directWrite put replaces its value: the newer value stays",
-        () => untilConclusive(MAX_TRIES, () => interleaveDirectPut(route)),
+        () =>
+          untilConclusive(MAX_TRIES, "the older put ended first", () => interleaveDirectPut(route)),
         MAX_TRIES * 180_000,
       );
 

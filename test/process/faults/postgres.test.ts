@@ -4,6 +4,7 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
 import { untilConclusive } from "../../kit/real-time.ts";
+import { until } from "../../kit/wait.ts";
 import { Cluster } from "../processes.ts";
 import { POSTGRES } from "../stores.ts";
 import { Figures } from "./figures.ts";
@@ -76,7 +77,8 @@ async function repeatUnreplicatedPut(route: Route, interrupt: Fault): Promise<bo
     await postgres.commitsWait(1);
     await interrupt(postgres);
     await first;
-    isShown = (await recorder.get(reader, put.key, 0))?.[0] === put.id;
+    const [newest] = await until("a get succeeds", () => recorder.get(reader, put.key, 0));
+    isShown = newest === put.id;
     await Promise.all(cluster.nodes.map((node) => recorder.put(node, put)));
   });
   const figures = new Figures();
@@ -116,7 +118,10 @@ describeOnRoutes("with a synchronous replica", (route) => {
 
   test.each(Object.entries(INTERRUPTIONS).slice(0, LONG ? undefined : 1))(
     "%s while the replica is away, repeated puts, then its promotion: no acknowledged put is lost",
-    (_, interrupt) => untilConclusive(MAX_TRIES, () => repeatUnreplicatedPut(route, interrupt)),
+    (_, interrupt) =>
+      untilConclusive(MAX_TRIES, "the interrupted commit did not have the put", () =>
+        repeatUnreplicatedPut(route, interrupt),
+      ),
     MAX_TRIES * 240_000,
   );
 });

@@ -86,7 +86,7 @@ describeOnStores("processes that are killed or stopped", (kind) => {
     async () => {
       const figures = new Figures();
       for (let i = 1; i < CLUSTERS; i++) expect(await surviving(kind, figures)).toEqual([]);
-      await untilConclusive(MAX_TRIES, async () => {
+      await untilConclusive(MAX_TRIES, "the random calls have left out a kind", async () => {
         expect(await surviving(kind, figures)).toEqual([]);
         figures.print(kind.name);
         return COVERED.every((what) => figures.sum(what) > 0);

@@ -5,13 +5,8 @@ import { connect, silentLogger } from "../../../src/client/node.ts";
 import { preparedDrivers } from "../../interop/client-trial/prepared-drivers.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
-import {
-  expectWithin,
-  Inconclusive,
-  realTimeTests,
-  Stopwatch,
-  unlessStalled,
-} from "../../kit/real-time.ts";
+import { expectWithin, realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
+import { StallMeter } from "../../kit/stall-meter.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { Cluster, type Node } from "../processes.ts";
 import { postgresSettings } from "../stores.ts";
@@ -114,6 +109,7 @@ async function checkManyWatches(language: Language): Promise<void> {
   await using driver = new WatcherProcess(commandOf(language), [node.url, nextNode.url]);
   using connections = new PeakMeter(() => driver.connections);
 
+  using stalls = new StallMeter(() => [node]);
   await driver.run("hold");
   let watches = 0;
   for (const count of [0, WATCHES / 10, WATCHES]) {
@@ -129,7 +125,7 @@ async function checkManyWatches(language: Language): Promise<void> {
   }
   // A client leaves a node that does not respond for seconds.
   if ((await watchesOf(node)) < WATCHES)
-    throw new Inconclusive("the client has left its first node: run the test on an idle machine");
+    throw stalls.errorFor("the client has left its first node", 1_000);
   const deliver = async (writer: Node, keys: readonly string[], number: number): Promise<void> => {
     const received = driver.arrivals.awake.length;
     await putAll(writer, keys, number);

@@ -9,7 +9,8 @@ test.each(["release", "change"] as const)(
   "%s frees the memory for which a response waits: the waiter is called once",
   (method) => {
     const memory = new ClientMemory(new ManualClock(), silentLogger, LIMITS);
-    const free = (bytes: number) => memory[method]("responses", method === "change" ? -bytes : bytes);
+    const free = (bytes: number) =>
+      memory[method]("responses", method === "change" ? -bytes : bytes);
     const waiter = { onCapacity: mock() };
     memory.change("responses", memory.limit);
     memory.addWaiter(waiter);

@@ -48,12 +48,12 @@ async function longRunOf(...sources: string[]) {
   };
 }
 
-test("all tests pass: the last lines name the part, and count tests and inconclusive runs", async () => {
+test("all tests pass: the last lines name the part, count tests, and list inconclusive runs", async () => {
   const inconclusive = `import { reportInconclusive } from "${root}/test/kit/real-time.ts";
     test("is repeated", () => reportInconclusive("a stall"));`;
   const { exitCode, output } = await (await longRunOf(PASSES, inconclusive)).finish();
   expect(output).toMatch(
-    /passed: only \(.* min\)\nfailed: none\nstill to run: none\n2 tests passed, 0 failed, 1 runs were inconclusive\n$/,
+    /\ninconclusive in \S+\.test\.ts: a stall\npassed: only \(.* min\)\nfailed: none\nstill to run: none\n2 tests passed, 0 failed, 1 runs were inconclusive\n$/,
   );
   expect(exitCode).toBe(0);
 });

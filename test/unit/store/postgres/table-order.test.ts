@@ -105,8 +105,7 @@ describeWithPostgres("transfers and a reader of changes, beside writers of forme
   );
 
   test("control: without the trigger, the sum breaks and versions are missed", async () => {
-    // The sum breaks only if a deposit comes between a transfer's check and its write.
-    await untilConclusive(MAX_RUNS, async () => {
+    await untilConclusive(MAX_RUNS, "no deposit came between a check and its write", async () => {
       const found = await runBank(`DROP TRIGGER stamp ON logtable_keys;
         SELECT setval('logtable_clock', last_value + ${HOUR}) FROM logtable_clock`);
       expect(found.missed).toBeGreaterThan(0);

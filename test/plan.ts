@@ -101,6 +101,7 @@ const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
+const CLIENT_RUNTIMES = inFolder("repo/long", "go-versions", "python-versions");
 const STARVED_NODES = "test/process/long/starved-nodes.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder(
@@ -154,6 +155,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   FROZEN_NODE,
   CLIENT_INSTALLERS,
   OLDEST_BUN,
+  CLIENT_RUNTIMES,
   MEASURED,
   STARVED_NODES,
   FAIL_OVER_TIMES,
@@ -365,6 +367,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   runtimes: {
     files: [
       OLDEST_BUN,
+      ...CLIENT_RUNTIMES,
       ...inFolder("repo/package", "connect", "attach", "close-on-signal"),
       FAKE_TIMERS,
       FROZEN_NODE,
@@ -372,7 +375,17 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       "test/unit/client/slow/node-http.test.ts",
     ],
     lanes: 1,
-    needs: ["node20", "newest-node", "deno", ...CLUSTER_NEEDS],
+    needs: [
+      "node20",
+      "newest-node",
+      "deno",
+      "oldest-go",
+      "newest-go",
+      "oldest-python",
+      "newest-python",
+      "free-threaded-python",
+      ...CLUSTER_NEEDS,
+    ],
   },
   postgres18: {
     files: ["test/contract/postgres/", "test/kit/postgres/"],

@@ -40,9 +40,9 @@ function expectLoses(
 ): Promise<void> {
   return expectSymptom(race.symptom, async () => {
     const { violations, leaks } = await runRace(race, command);
-    // Only a leak that fails the race's test counts.
-    const failures = leaks.filter(({ error }) => !(error instanceof Inconclusive));
-    return [...violations, ...failures.map(({ symptom }) => symptom)];
+    // Leaks count only if they would fail the race's test.
+    const isExcused = leaks.every(({ error }) => error instanceof Inconclusive);
+    return [...violations, ...(isExcused ? [] : leaks.map(({ symptom }) => symptom))];
   });
 }
 

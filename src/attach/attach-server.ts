@@ -100,6 +100,7 @@ export class AttachServer {
       const list = members.map(memberToWire);
       for (const { outbox } of attachments.all()) outbox.sendMembers(list);
     });
+    if (this.#statePrefixes === null) return;
     // A renewal tells a process that its missing prefix was added.
     node.log.statePrefixes.observe(() => {
       for (const attachment of attachments.all()) attachment.requestRenewal();
@@ -153,8 +154,9 @@ export class AttachServer {
 
   /** null if keys have no owners. */
   get #statePrefixes(): readonly string[] | null {
-    const { election, config, log } = this.node;
-    return election !== null && config.sharding !== undefined ? log.statePrefixes.all() : null;
+    const { node } = this;
+    const hasOwners = node.election !== null && node.config.sharding !== undefined;
+    return hasOwners ? node.log.statePrefixes.all() : null;
   }
 
   /** Why the node cannot serve all of these handlers now; null if it can. */

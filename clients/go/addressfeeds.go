@@ -22,6 +22,8 @@ type addressFeeds struct {
 
 	// A feed belongs to its token, and Config.TokenFunc may choose the token by the context.
 	byToken map[string]*feed
+	// The feeds that watches avoid. They take the new subscriptions, each of which would keep another feed open.
+	avoided map[string]*feed
 	// Until this time new streams have requests of their own.
 	refusedUntil time.Time
 	// No feed opens before this time. Each item has its own pauses, so thousands would dial a dead node without a break.
@@ -31,7 +33,7 @@ type addressFeeds struct {
 }
 
 func newAddressFeeds(c *Client, e *endpoint) *addressFeeds {
-	return &addressFeeds{client: c, endpoint: e, byToken: map[string]*feed{}}
+	return &addressFeeds{client: c, endpoint: e, byToken: map[string]*feed{}, avoided: map[string]*feed{}}
 }
 
 // add starts an item, which ends with ctx. It returns nil if the stream needs a request of its own, as always if a is nil.
@@ -54,6 +56,9 @@ func (a *addressFeeds) add(ctx context.Context, wire *pb.FeedItem) *feedItem {
 		return nil
 	}
 	f := a.byToken[token]
+	if avoided := a.avoided[token]; avoided != nil && wire.GetTopic() != nil {
+		f = avoided
+	}
 	if f == nil || f.lastID == math.MaxUint32 { // a feed without further ids keeps its items
 		f = newFeed(a, token)
 		pause := time.Until(a.nextOpenAt)
@@ -64,6 +69,29 @@ func (a *addressFeeds) add(ctx context.Context, wire *pb.FeedItem) *feedItem {
 		a.byToken[token] = f
 	}
 	return f.add(ctx, wire, len(encoded))
+}
+
+// avoid keeps later watches out of a feed whose node lacks its database. Behind a Service only a new feed can reach another
+// pod. The feed keeps its items, so no subscription has a gap.
+func (a *addressFeeds) avoid(f *feed) {
+	a.client.feedMu.Lock()
+	defer a.client.feedMu.Unlock()
+	if a.byToken[f.token] != f {
+		return
+	}
+	delete(a.byToken, f.token)
+	if a.avoided[f.token] == nil {
+		a.avoided[f.token] = f
+	}
+}
+
+// forget requires feedMu.
+func (a *addressFeeds) forget(f *feed) {
+	for _, feeds := range []map[string]*feed{a.byToken, a.avoided} {
+		if feeds[f.token] == f {
+			delete(feeds, f.token)
+		}
+	}
 }
 
 // feedEnd is the way in which a feed has failed.

@@ -89,9 +89,7 @@ func (f *feed) endItem(item *feedItem, reason error) {
 	}
 	f.cancel()
 	f.unsent, f.removed = nil, nil // a slow consumer keeps the feed in memory
-	if f.owner.byToken[f.token] == f {
-		delete(f.owner.byToken, f.token)
-	}
+	f.owner.forget(f)
 }
 
 // endItems requires feedMu.

@@ -101,6 +101,8 @@ func (i *feedItem) freshUntil(elapsed *durationpb.Duration) time.Time {
 	return i.feed.freshness.freshUntil(elapsed)
 }
 
+func (i *feedItem) avoidFeed() { i.feed.owner.avoid(i.feed) }
+
 func (i *feedItem) close() {
 	i.stopFollowing()
 	i.leaveFeed()

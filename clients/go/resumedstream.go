@@ -86,7 +86,7 @@ func (r *resumedStream[Response]) closeAttempt() {
 
 // endAttempt closes the current stream, and makes the pause before the next. It returns an error if none may follow.
 func (r *resumedStream[Response]) endAttempt(ctx context.Context, reason error) error {
-	c, hasResponded := r.client, r.hasResponded || r.stream.hadHeartbeat()
+	c, stream, hasResponded := r.client, r.stream, r.hasResponded || r.stream.hadHeartbeat()
 	r.closeAttempt()
 	if hasResponded {
 		r.isEstablished, r.failures, r.refusals = true, 0, 0
@@ -121,6 +121,7 @@ func (r *resumedStream[Response]) endAttempt(ctx context.Context, reason error) 
 	c.failOver(r.endpoint, failure)
 	if failure.Code == ErrUnavailable {
 		r.endpoint.reconnect() // another pod behind the address may reach the database
+		stream.avoidFeed()
 	}
 	// A stream may respond at once and break right after, so there is always a pause, and it grows.
 	if hasResponded {

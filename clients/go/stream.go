@@ -23,6 +23,8 @@ type responseStream[Response any] interface {
 	hadHeartbeat() bool
 	// freshUntil returns the time at which the last response, with this Elapsed, is too old for a mirror.
 	freshUntil(elapsed *durationpb.Duration) time.Time
+	// avoidFeed keeps later watches out of the stream's feed, if it has one.
+	avoidFeed()
 	close()
 }
 
@@ -84,6 +86,8 @@ func (s *singleStream[Response]) next() (*Response, error) {
 }
 
 func (s *singleStream[Response]) hadHeartbeat() bool { return false }
+
+func (s *singleStream[Response]) avoidFeed() {}
 
 func (s *singleStream[Response]) close() {
 	s.cancel() // Close would read the rest of the stream

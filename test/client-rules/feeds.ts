@@ -48,7 +48,8 @@ export class Feeds {
         : [],
     );
     if (method.name === "WatchFeed") {
-      if (inFlight.some(({ isFeed }) => isFeed)) throw new Error("the address has a feed already");
+      if (inFlight.some(({ feed, isFeed }) => isFeed && !feed.hasReportedOutage))
+        throw new Error("the address has a feed already");
       this.#feeds.set(number, new Feed(number, address));
       return;
     }
@@ -69,6 +70,8 @@ export class Feeds {
 
 export class Feed {
   readonly id: string;
+  /** Whether an item has learned that the node lacks its database. The client may then open another feed. */
+  hasReportedOutage = false;
   readonly #items = new Map<number, Item>();
   #lastItemId = 0;
   #hasResponded = false;
@@ -103,6 +106,7 @@ export class Feed {
 
   /** Encodes one response for these items. A fault of the connection hits the whole feed, and an error only the items. */
   async respond(items: readonly Item[], response: Response): Promise<ResponsePart> {
+    this.hasReportedOutage ||= reportsOutage(response);
     if (response === "connection refused" && !this.#hasResponded) return { next: "refuse" };
     if (response === "connection refused" || response === "connection breaks")
       return { next: "break" };
@@ -136,6 +140,13 @@ export class Feed {
 }
 
 type FeedEvent = Pick<WatchFeedResponse, "ids" | "event">;
+
+function reportsOutage(response: Response): boolean {
+  if (typeof response !== "object") return false;
+  if ("error" in response) return response.error === "unavailable";
+  if (!("message" in response)) return false;
+  return "outage" in response.message || reportsOutage(Object(response.next));
+}
 
 function open(items: readonly Item[]): FeedEvent[] {
   const added = items.filter(({ state }) => state === "added");

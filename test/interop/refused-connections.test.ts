@@ -1,9 +1,11 @@
-// The clients' long-lived work while PostgreSQL refuses the connections of their only node.
-import { test } from "bun:test";
+// The clients' long-lived work while PostgreSQL refuses the connections of their node.
+import { expect, test } from "bun:test";
 import { connect } from "../../src/client/node.ts";
 import { PostgresProxy } from "../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { PostgresServer } from "../kit/postgres/server.ts";
+import { TcpProxy } from "../kit/tcp-proxy.ts";
+import { until } from "../kit/wait.ts";
 import {
   LANGUAGES,
   PATIENCE_MS,
@@ -13,6 +15,9 @@ import {
 } from "../process/measured/watch-load/watcher-process.ts";
 import { Cluster } from "../process/processes.ts";
 import { postgresSettings } from "../process/stores.ts";
+import { Consumer } from "./client-trial/consumer.ts";
+import { DriverProcess } from "./client-trial/driver-process.ts";
+import { DRIVERS } from "./client-trial/drivers.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 
 /** Longer than the timeout of a node's read. */
@@ -52,6 +57,46 @@ describeWithPostgres("a node whose password is refused for a while", () => {
       await Bun.sleep(OUTAGE_MS);
       proxy.refusal = null;
       await deliver(2);
+    },
+    5 * PATIENCE_MS,
+  );
+});
+
+describeWithPostgres("a pod behind a Service that loses its database", () => {
+  const commandOf = preparedDrivers(DRIVERS);
+
+  test(
+    "the watches and mirrors of all clients move to another pod, and their subscriptions stay without a gap",
+    async () => {
+      await using stack = new AsyncDisposableStack();
+      const server = stack.use(await PostgresServer.start());
+      const path = stack.use(await TcpProxy.before(server.host));
+      const startPod = async (host: string) =>
+        stack.use(await Cluster.start({ nodes: 1, lease: "60s", store: postgresSettings(host) }));
+      const healthy = await (await startPod(server.host)).settled();
+      const [cutOff = healthy] = (await startPod(path.host)).nodes;
+      await until(
+        "the second pod is ready",
+        async () => (await cutOff.put("w/k", "1", "1")).ok,
+        PATIENCE_MS,
+      );
+      let ready = cutOff;
+      const service = stack.use(await TcpProxy.before(() => ready.place.http));
+      const start = async (name: string) => {
+        const driver = stack.use(new DriverProcess(commandOf(name), name, [service]));
+        const subscription = await Consumer.start(driver, "Subscribe", "t");
+        const key = await Consumer.start(driver, "WatchKey", "w/k");
+        return { subscription, watches: [key, await Consumer.start(driver, "Mirror", "w/")] };
+      };
+      const clients = await Promise.all(Object.keys(DRIVERS).map(start));
+
+      ready = healthy;
+      await path.refuse();
+      expect(await healthy.put("w/k", "2", "2")).toMatchObject({ ok: true });
+      for (const { subscription, watches } of clients) {
+        for (const watch of watches) await watch.received("2");
+        expect(subscription.values).toEqual(["subscribed"]);
+      }
     },
     5 * PATIENCE_MS,
   );

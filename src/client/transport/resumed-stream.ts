@@ -76,7 +76,9 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
         refusals = 0;
         yield response;
         const failure = failureIn?.(response);
-        if (failure) throw failure;
+        if (!failure) continue;
+        stream.avoidFeed?.();
+        throw failure;
       }
       url = opened.url;
     } catch (thrown) {

@@ -25,6 +25,8 @@ export interface WatchStream<Response = Message> {
   readonly freshness?: StreamFreshness;
   /** Takes the next response, which other streams may share. Call it one at a time. Rejects if the stream has failed. */
   next(): Response | WatchStreamEnd | Promise<Response | WatchStreamEnd>;
+  /** Keeps later watches out of this stream's feed, since its node lacks the database. A single stream has no feed. */
+  avoidFeed?(): void;
   /** Ends the stream and its operation. */
   close(): void;
 }

@@ -1,11 +1,12 @@
-// The feed in src/client/DESIGN.md. In every case the referee also checks that an address has at most one feed, with
-// one change in flight, rising ids, and requests of at most 256 KiB.
+// The feed in src/client/DESIGN.md. In every case the referee also checks that an address has one feed until it reports an
+// outage, with one change in flight, rising ids, and requests of at most 256 KiB.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import {
   changes,
   getsChanges,
   KEYS_ARE_READ,
   messages,
+  OUTAGE,
   prefixRequest,
   subscribed,
   version,
@@ -60,6 +61,40 @@ const ITEMS: readonly Case[] = [
       ["x/", "y/", "z/"].flatMap((prefix) => watching(prefix)),
       { respondTo: ["x/", "z/"], respond: changes(2) },
       [...yields("x/", "c2"), ...yields("z/", "c2")],
+    ],
+  },
+  {
+    name: "after unavailable at the only address, a key's watch continues in a new feed, and a subscription stays without a gap",
+    steps: [
+      [...subscribed(), ...watchingKey()],
+      { respondTo: "k", respond: { error: "unavailable" } },
+      { request: "WatchFeed", with: { add: [{ log: { fromId: "v1" } }] }, respond: "served" },
+      [{ request: "WatchLog", respond: version(2) }, ...yields("k", "v2")],
+      [{ respondTo: "t", respond: messages(["1"]) }, ...yields("t", "1")],
+    ],
+  },
+  {
+    name: "after two outages at the only address, a prefix continues in a new feed, although another item keeps the old one",
+    steps: [
+      [...FEED, ...watching("y/")],
+      [{ respondTo: "x/", respond: changes(1, 1, OUTAGE) }, ...yields("x/", "c1")],
+      { respondTo: "x/", respond: changes(1, 1, OUTAGE) },
+      { request: "WatchFeed", with: added("x/"), respond: "served" },
+      [prefixRequest("x/", "c1", changes(2)), { yields: "c2", of: "x/" }],
+      getsChanges("y/", 2),
+    ],
+  },
+  {
+    name: "a later subscription joins the feed that the watches have left, so a long outage leaves no further feeds",
+    steps: [
+      [...subscribed(), ...watchingKey()],
+      { respondTo: "k", respond: { error: "unavailable" } },
+      { request: "WatchFeed", as: "second", respond: "served" },
+      { request: "WatchLog", as: "k", respond: "opened" },
+      { call: "subscribe", key: "u" },
+      { request: "Subscribe", with: { topic: "u" }, respond: messages() },
+      { yields: "subscribed", of: "u" },
+      [{ respondTo: "k", respond: { error: "unavailable" } }, { aborts: "second" }],
     ],
   },
   {

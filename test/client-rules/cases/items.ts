@@ -27,6 +27,9 @@ export function changes(n: number, bytes = 1, fields: Fields = {}): Response {
   return { message, next: "nothing" };
 }
 
+/** The fields of a batch from a node that cannot read its database. */
+export const OUTAGE: Fields = { synced: false, entries: [], outage: { code: "store_failed" } };
+
 /** A response of `Subscribe`. Without arguments it is a confirmation or a heartbeat. */
 export function messages(texts: readonly string[] = [], fields: Fields = {}): Response {
   return { message: { data: texts.map((text) => btoa(text)), ...fields }, next: "nothing" };

@@ -1,9 +1,6 @@
 // The watches of keys and prefixes in "Resuming a watch" of src/client/DESIGN.md.
-import type { Case, Fields } from "../case.ts";
-import { changes, prefixRequest, version, watching, watchingKey } from "./items.ts";
-
-/** The fields of a batch from a node that cannot read its database. */
-const OUTAGE: Fields = { synced: false, entries: [], outage: { code: "store_failed" } };
+import type { Case } from "../case.ts";
+import { changes, OUTAGE, prefixRequest, version, watching, watchingKey } from "./items.ts";
 
 export const WATCHES: readonly Case[] = [
   {

@@ -49,6 +49,8 @@ export interface ClientFeedOptions {
   onSuccess(step: "opening" | "changing"): void;
   /** Called at most once. Returns the end of the feed's items, whose number is `items`. */
   onFailure(step: FeedStep, failure: FeedRequestFailure, items: number): ItemEnd;
+  /** Called when a watch has found that the feed's node lacks its database. */
+  onAvoided(): void;
   /** Called once, when the feed takes no more items. */
   onEnd(): void;
 }
@@ -116,6 +118,10 @@ export class ClientFeed implements ItemCarrier {
     if (!this.#forget(item) || this.#hasEnded) return;
     this.#changes.remove(item.wire.id);
     this.#changeSoon();
+  }
+
+  avoid(): void {
+    this.options.onAvoided();
   }
 
   get #hasEnded(): boolean {
@@ -249,6 +255,7 @@ export class ClientFeed implements ItemCarrier {
   #endItems(ids: readonly number[], error: HedgerowError): void {
     const items = this.#itemsOf(ids);
     for (const item of items) this.#forget(item);
+    if (items.length > 0 && error.code === "unavailable") this.avoid();
     void this.#endInTurns(items, error);
   }
 

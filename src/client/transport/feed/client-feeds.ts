@@ -54,14 +54,28 @@ export interface ClientFeedsOptions {
 class AddressFeeds {
   /** By the header with the token, since a token's function may depend on the caller's context. */
   readonly open = new Map<string | undefined, ClientFeed>();
+  /** The feeds that watches avoid. They take the new subscriptions, each of which would keep another feed open. */
+  readonly avoided = new Map<string | undefined, ClientFeed>();
   singleStreamsUntil = Number.NEGATIVE_INFINITY;
   failedChanges = 0;
   /** Items whose feeds failed to open since one last opened, and the time of the last such failure. */
   failedItems = 0;
   failedAt = Number.NEGATIVE_INFINITY;
+
+  /** Behind a Service only a new feed can reach another pod. The feed keeps its items, so no subscription has a gap. */
+  avoid(authorization: string | undefined, feed: ClientFeed): void {
+    if (this.open.get(authorization) !== feed) return;
+    this.open.delete(authorization);
+    if (!this.avoided.has(authorization)) this.avoided.set(authorization, feed);
+  }
+
+  forget(authorization: string | undefined, feed: ClientFeed): void {
+    for (const feeds of [this.open, this.avoided])
+      if (feeds.get(authorization) === feed) feeds.delete(authorization);
+  }
 }
 
-/** The feeds of a client: at most one for each address and token. Decides when an address gets single streams instead. */
+/** The feeds of a client: one for each address and token, except in an outage. Decides when an address gets single streams instead. */
 export class ClientFeeds {
   readonly #byUrl = new Map<string, AddressFeeds>();
   readonly #limits: UnreadLimits;
@@ -87,9 +101,10 @@ export class ClientFeeds {
     operation: Operation,
   ): ItemStream {
     const { watch, subscription } = this.#limits;
-    const maxUnreadBytes = request.case === "topic" ? subscription : watch;
-    const feed = this.#feedOf(connection, authorization);
-    return feed.add(request, requestBytes, maxUnreadBytes, operation);
+    const isTopic = request.case === "topic";
+    const avoided = isTopic ? this.#addressOf(connection.url).avoided.get(authorization) : null;
+    const feed = avoided ?? this.#feedOf(connection, authorization);
+    return feed.add(request, requestBytes, isTopic ? subscription : watch, operation);
   }
 
   #addressOf(url: string): AddressFeeds {
@@ -104,7 +119,7 @@ export class ClientFeeds {
     const open = address.open.get(authorization);
     if (open !== undefined) return open;
     const mustPause = address.failedItems >= MANY_FAILED_ITEMS;
-    const feed = new ClientFeed({
+    const feed: ClientFeed = new ClientFeed({
       clock,
       connection: withAuthorization(connection, authorization),
       timeoutMs,
@@ -116,7 +131,8 @@ export class ClientFeeds {
       },
       onFailure: (step, failure, items) =>
         this.#handleFailure(connection.url, step, failure, items),
-      onEnd: () => void address.open.delete(authorization),
+      onAvoided: () => address.avoid(authorization, feed),
+      onEnd: () => address.forget(authorization, feed),
     });
     address.open.set(authorization, feed);
     return feed;

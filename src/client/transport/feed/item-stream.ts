@@ -15,6 +15,7 @@ export interface ItemCarrier {
   readonly freshness: StreamFreshness;
   readonly unread: UnreadResponses;
   remove(item: ItemStream): void;
+  avoid(): void;
 }
 
 /** The responses of one item of a feed. A waiting consumer gets a response at once, and for any other it is queued. */
@@ -95,6 +96,10 @@ export class ItemStream implements WatchStream, ResponseReader {
   /** The position has not passed these responses, so the next stream has them again, and any error after them. */
   dropUnread(): void {
     this.abort("reopen");
+  }
+
+  avoidFeed(): void {
+    this.feed.avoid();
   }
 
   close(): void {

@@ -33,8 +33,11 @@ describeWithPostgres("a node that loses its database", () => {
     await using withOneAddress = connect({ addresses: service.url, logger });
     await using subscriber = connect({ addresses, logger });
     await using messages = await subscriber.subscribe("t");
+    await using otherService = await TcpBalancer.start(addresses.map((url) => new URL(url).host));
+    await using subscriberWithOneAddress = connect({ addresses: otherService.url, logger });
+    await using otherMessages = await subscriberWithOneAddress.subscribe("t");
     const { version } = await writer.put("k", "1");
-    const clients = [withFeed, withStreams, withOneAddress, subscriber];
+    const clients = [withFeed, withStreams, withOneAddress, subscriber, subscriberWithOneAddress];
     const moving = clients.map((client) => collect(client.watch("k", { fromId: "" })));
     await until("each watch runs", () => moving.every(({ length }) => length === 1));
     expect(cutOff.core.log.stats.watching).toBe(clients.length);
@@ -46,8 +49,9 @@ describeWithPostgres("a node that loses its database", () => {
     await expect(cutOff.get("k", { timeoutMs: 2_000 })).rejects.toThrow(/the database|postgres:/);
     await until("each watch has moved", () => moving.every(({ length }) => length > 1));
     expect(moving).toEqual(clients.map(() => ["1", "2"]));
-    expect(cutOff.core.feeds.count().items).toBe(1);
+    expect(cutOff.core.feeds.count().items).toBe(2);
     await messages.close();
+    await otherMessages.close();
 
     await path.accept();
     await until("the node's watches have started", () => waiting.length > 0 && current.length > 0);

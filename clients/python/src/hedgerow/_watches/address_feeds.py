@@ -26,6 +26,8 @@ class AddressFeeds:
         self._pacer = pacer
         self._unread = unread
         self._feeds: dict[str | None, Feed] = {}
+        self._avoided: dict[str | None, Feed] = {}
+        """The feeds that watches avoid. They take the new subscriptions, each of which would keep another feed open."""
         self._failed_changes = 0
         self._refused_until = -math.inf
 
@@ -33,10 +35,13 @@ class AddressFeeds:
     def is_refused(self) -> bool:
         return now() < self._refused_until
 
-    def open_feed(self) -> Feed:
+    def open_feed(self, *, is_subscription: bool) -> Feed:
         """Returns the feed of the current token, which it opens if necessary. The caller must add an item."""
         headers = self._connection.headers()
-        if (token := headers.get("authorization")) not in self._feeds:
+        token = headers.get("authorization")
+        if is_subscription and token in self._avoided:
+            return self._avoided[token]
+        if token not in self._feeds:
             self._feeds[token] = Feed(self._calls, self._connection, headers, self._pacer, self._unread, self)
         return self._feeds[token]
 
@@ -56,5 +61,13 @@ class AddressFeeds:
         self.on_refused(error)
         return True
 
+    def on_avoided(self, feed: Feed) -> None:
+        """Behind a Service only a new feed can reach another pod. The feed keeps its items, so none has a gap."""
+        if self._feeds.get(token := feed.headers.get("authorization")) is feed:
+            self._avoided.setdefault(token, self._feeds.pop(token))
+
     def on_ended(self, feed: Feed) -> None:
-        del self._feeds[feed.headers.get("authorization")]
+        token = feed.headers.get("authorization")
+        for feeds in self._feeds, self._avoided:
+            if feeds.get(token) is feed:
+                del feeds[token]

@@ -57,6 +57,9 @@ class FeedListener(Protocol):
     def on_change_failed(self, error: HedgerowError) -> bool:
         """Returns whether that counts as a refusal."""
 
+    def on_avoided(self, feed: "Feed") -> None:
+        """Called when a watch has found that the feed's node lacks its database."""
+
     def on_ended(self, feed: "Feed") -> None: ...
 
 
@@ -117,6 +120,9 @@ class Feed:
         elif self._additions.pop(item.id, None) is None:
             self._removals.append(item.id)
             self._change_soon()
+
+    def avoid(self) -> None:
+        self._listener.on_avoided(self)
 
     def _start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         # In an empty context, the request joins no consumer's trace.
@@ -197,6 +203,8 @@ class Feed:
     def _fail_items(self, items: list[FeedItem[Any]], error: HedgerowError) -> None:
         if not items:
             return
+        if error.code == "unavailable":
+            self.avoid()
         end = self._fail_streams(error)
         for item in items:
             self._items.pop(item.id, None)

@@ -30,6 +30,8 @@ class ItemOwner(Protocol):
 
     def remove(self, item: "FeedItem[Any]") -> None: ...
 
+    def avoid(self) -> None: ...
+
 
 class FeedItem(StreamAttempt[Response]):
     """It queues the responses that arrive while its consumer is busy. It has no task."""
@@ -71,6 +73,9 @@ class FeedItem(StreamAttempt[Response]):
             self.had_heartbeat = feed.heartbeats > heartbeats or feed.heard_at >= opened_at + _HEARTBEAT_INTERVAL
         self._cancel_timer()
         super().finish(end)
+
+    def avoid_feed(self) -> None:
+        self._feed.avoid()
 
     def mark_open(self) -> None:
         self._opened = now(), self._feed.heartbeats

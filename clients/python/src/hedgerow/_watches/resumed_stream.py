@@ -114,6 +114,7 @@ class ResumedStream(ABC, Generic[Response, Item]):
     def _leave_node(self, error: HedgerowError) -> None:
         """Fails the present stream after one of its responses."""
         assert self._attempt is not None
+        self._attempt.avoid_feed()
         self._attempt.abort(fail_streams(self.streams.calls, self._attempt.connection, error))
 
     def _open(self, connection: Connection) -> StreamAttempt[Response]:

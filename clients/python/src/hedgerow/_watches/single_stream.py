@@ -41,6 +41,9 @@ class SingleStream(StreamAttempt[Response]):
         self._taken.set()
         return response
 
+    def avoid_feed(self) -> None:
+        """A single stream has no feed."""
+
     def _stop(self) -> None:
         if not self._task.cancelling():  # a second cancellation would interrupt the end of the request
             self._task.cancel()

@@ -105,6 +105,10 @@ class StreamAttempt(ABC, Generic[Response]):
         self._waiter = self._pacer.loop.create_future()
         return self._waiter
 
+    @abstractmethod
+    def avoid_feed(self) -> None:
+        """Keeps later watches out of this stream's feed, since its node lacks the database."""
+
     def abort(self, end: StreamEnd) -> None:
         """Stops the stream, and drops its unread responses."""
         self._next = None

@@ -41,7 +41,7 @@ class Streams:
             self._feeds[connection] = AddressFeeds(self.calls, connection, self.pacer, self._unread)
         feeds, size = self._feeds[connection], len(encode(request))
         if connection.shares_requests and not feeds.is_refused and size <= _MAX_ITEM_BYTES:
-            return feeds.open_feed().add(kind, request, size, first_timeout)
+            return feeds.open_feed(is_subscription=kind.field == "topic").add(kind, request, size, first_timeout)
         return SingleStream(self.calls, connection, self.pacer, kind, request, first_timeout)
 
     def warn_once(self, code: str, message: str, *arguments: object) -> None:

@@ -45,7 +45,11 @@ func (c *Client) acquireAtOnce(ctx context.Context, what string, request request
 			requestCtx, cancel = context.WithDeadline(requestCtx, deadline)
 			defer cancel()
 		}
-		return request(requestCtx, policy{what: what, writes: true, firstAttemptTime: maxWait}, 0, waitID)
+		p := policy{what: what, writes: true, firstAttemptTime: responseTimeout}
+		if len(c.endpoints) > 1 {
+			p.firstAttemptTime /= 2
+		}
+		return request(requestCtx, p, 0, waitID)
 	})
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ type policy struct {
 	allowedInClose bool
 	// With one address: whether a slow attempt gets hedges.
 	hasHedges bool
-	// With one address: the timeout of a first attempt without hedges, whose connection may be silent. Zero: all the time.
+	// Maximum timeout of a first attempt without hedges, whose connection may be silent. Zero: no limit.
 	firstAttemptTime time.Duration
 	// Time for which the node may wait before it responds. Such a call tries each node once, while a whole wait fits.
 	wait time.Duration

@@ -45,13 +45,14 @@ func (r *retrier) attemptTime() time.Duration {
 	if r.policy.atMostOnce {
 		return remaining
 	}
+	limit := min(remaining, max(r.timeout(), r.policy.wait+minAttemptTime))
 	if len(r.client.endpoints) > 1 {
-		return r.shareOf(remaining)
+		limit = r.shareOf(remaining)
 	}
 	if r.attempt == 0 && r.policy.firstAttemptTime > 0 {
-		remaining = min(remaining, r.policy.firstAttemptTime)
+		return min(limit, r.policy.firstAttemptTime)
 	}
-	return min(remaining, max(r.timeout(), r.policy.wait+minAttemptTime))
+	return limit
 }
 
 func (r *retrier) timeout() time.Duration { return cmp.Or(r.policy.timeout, r.client.timeout) }

@@ -94,6 +94,9 @@ func (s Semaphore) acquire(ctx context.Context, waits bool, options []PermitOpti
 			Name: s.name, Limit: limit, Owner: settings.owner, Hold: hold, Wait: durationpb.New(p.wait), Waited: durationpb.New(waited),
 			WaitId: &waitID,
 		})
+		if !waits && err != nil && asError(err).isOutcomeUnknown() {
+			c.releaseUnknown(ctx, what, &pb.ReleaseSemaphoreRequest{Name: s.name, Owner: settings.owner, Hold: &hold})
+		}
 		owner := response.GetOwner()
 		return grant{
 			id: owner, lease: response.GetLease().AsDuration(), sentAt: sentAt,
@@ -112,4 +115,18 @@ func (s Semaphore) acquire(ctx context.Context, waits bool, options []PermitOpti
 		return Permit{}, err
 	}
 	return Permit{Semaphore: s.name, Owner: claim.grant.id, claim: claim}, nil
+}
+
+// releaseUnknown releases in the background the permit that a try with an unknown outcome may have got. After a failure that
+// permit expires.
+func (c *Client) releaseUnknown(ctx context.Context, what string, request *pb.ReleaseSemaphoreRequest) {
+	if !c.waits.enter() {
+		return
+	}
+	go func() {
+		defer c.waits.leave()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), canceledOpenTime)
+		defer cancel()
+		_, _ = call(ctx, c, policy{what: what, allowedInClose: true}, api.ReleaseSemaphore, request)
+	}()
 }

@@ -14,6 +14,7 @@ import { OBSERVERS } from "./cases/observers.ts";
 import { OVERLOAD } from "./cases/overload.ts";
 import { PAGES } from "./cases/pages.ts";
 import { PERMIT_OWNERS } from "./cases/permit-owners.ts";
+import { PERMIT_TRIES } from "./cases/permit-tries.ts";
 import { PUBLISHING } from "./cases/publishing.ts";
 import { REJECTIONS } from "./cases/rejections.ts";
 import { RETRIES } from "./cases/retries.ts";
@@ -56,6 +57,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   publishing: PUBLISHING,
   "shared requests": SHARED_REQUESTS,
   "locks and permits": LOCKS_AND_PERMITS,
+  "tries for permits": PERMIT_TRIES,
   "owners of permits": PERMIT_OWNERS,
   "grants of an attached process": ATTACHED_GRANTS,
   "handlers of an attached process": HANDLERS,

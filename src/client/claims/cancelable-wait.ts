@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 
 /** Maximum milliseconds for which a canceled request stays open. Only an older release, or a node that hangs, needs them all. */
-const CANCELED_OPEN_MS = 1_000;
+export const CANCELED_OPEN_MS = 1_000;
 
 /**
  * Ends a request that waits at a node, without losing a grant that is on its way. When `canceled` aborts, CancelWait

@@ -14,7 +14,7 @@ import type { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Request for a lock or permit. */
 export interface ClaimRequest {
-  /** Id of the holder, new for each call. After a failed call the claim is released, and the id counts as ended. */
+  /** Id of the holder, new for each call of a wait. After a failed call the claim is released, and the id counts as ended. */
   readonly hold: string;
   readonly wait: Duration;
   /** Time that earlier calls have waited. */
@@ -39,6 +39,8 @@ export interface ClaimCalls {
   /** Returns the duration of the claim, counted from when the call was sent. */
   renew(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<Duration | undefined>;
   release(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<unknown>;
+  /** Releases a grant whose response may be lost. A lock has no such call, since only its token releases it. */
+  releaseUnknown?(client: HedgerowClient, hold: string, call: CallOptions): Promise<void>;
   /**
    * The request for an older release that grants claims only by streams. The first message is the grant. The end of the
    * stream on either side releases the claim.
@@ -72,10 +74,13 @@ export function permitCalls(
   releases: OlderReleaseCheck,
 ): ClaimCalls {
   const { name } = permit;
+  /** Whether a request was sent to a node that knows holds. Another would release any permit of the owner. */
+  let hasAsked = false;
   return {
     async acquire(client, request, call) {
       if (permit.owner !== "" && (await releases.isOldestRelease(client, call)))
         throw new HedgerowError("not_supported", "the node does not know holds");
+      hasAsked = true;
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
     },
@@ -83,6 +88,10 @@ export function permitCalls(
       (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
     release: (client, { id, hold }, call) =>
       client.releaseSemaphore({ name, owner: id, hold }, call),
+    async releaseUnknown(client, hold, call) {
+      const { owner } = permit;
+      if (hasAsked && owner !== "") await client.releaseSemaphore({ name, owner, hold }, call);
+    },
     async *open(client, request, call) {
       for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
         yield { id: owner, lease };

@@ -8,7 +8,7 @@ import {
   mayRepeat,
 } from "../transport/retry-rules.ts";
 import type { BatchableAcquisition } from "../transport/sharing/call-kinds.ts";
-import { CancelableWait } from "./cancelable-wait.ts";
+import { CANCELED_OPEN_MS, CancelableWait } from "./cancelable-wait.ts";
 import {
   type ClaimCalls,
   type ClaimClients,
@@ -68,6 +68,8 @@ export class GrantWait {
   /** Whether `already_held` may be due to an unused permit, which will expire. */
   #mayBeOwnPermit: boolean;
   #previousError: unknown = null;
+  /** The `hold` of all calls of a try, so a later call gets the permit of an earlier one. null in a wait. */
+  readonly #holdOfTry: string | null;
 
   /** `since`: the time at which the caller's wait began. */
   constructor(
@@ -81,6 +83,7 @@ export class GrantWait {
     this.#contactDeadline = this.#clock.now() + connectTimeoutMs;
     this.#contact = connectTimeoutMs === Infinity ? "established" : "none";
     this.#mayBeOwnPermit = waitsForOwner;
+    this.#holdOfTry = options.waitMs === 0 ? clients.runtime.random.id() : null;
   }
 
   /** Throws the error of the last call. */
@@ -93,7 +96,7 @@ export class GrantWait {
         return await this.#send(call);
       } catch (error) {
         if (!(error instanceof HedgerowError) || !this.#mayContinue(call, error))
-          throw this.#finalError(call, error);
+          throw this.#abandonTryAfter(this.#finalError(call, error));
         this.#previousError = error;
         if (error.code !== "not_acquired") await this.#pauseAfter(error);
       }
@@ -104,6 +107,7 @@ export class GrantWait {
     const { clients, calls } = this;
     const { waitedMs = 0, signal, onUnreleased } = this.options;
     const wait = {
+      hold: this.#holdOfTry ?? clients.runtime.random.id(),
       waitMs: call.waitMs,
       waitedMs: waitedMs + this.#clock.now() - this.since,
       signal,
@@ -150,6 +154,16 @@ export class GrantWait {
     return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
   }
 
+  /** Releases in the background what a try with an unknown outcome may have got. Returns the error. */
+  #abandonTryAfter(error: unknown): unknown {
+    const hold = this.#holdOfTry;
+    if (hold === null || !HedgerowError.is(error, "timeout", "outcome_unknown", "stopped"))
+      return error;
+    const call = { timeoutMs: CANCELED_OPEN_MS };
+    this.calls.releaseUnknown?.(this.clients.holding, hold, call).catch(() => {}); // such a permit expires
+    return error;
+  }
+
   /** Reports a failure, and waits before the next call. Rejects when the signal aborts. */
   #pauseAfter(error: HedgerowError): Promise<void> {
     // The end of a leader fails the waits of all clients at once.
@@ -187,14 +201,18 @@ function isTemporary(error: HedgerowError): boolean {
   );
 }
 
-/** Makes one call for the claim, under a new `hold`. A cancellation loses no grant that is on its way. */
+/** Makes one call for the claim. A cancellation loses no grant that is on its way. */
 async function grantByCall(
   { runtime, acquiring, holding }: ClaimClients,
   calls: ClaimCalls,
-  { waitMs, waitedMs, signal }: { waitMs: number; waitedMs: number; signal: AbortSignal },
+  {
+    hold,
+    waitMs,
+    waitedMs,
+    signal,
+  }: { hold: string; waitMs: number; waitedMs: number; signal: AbortSignal },
   onUnreleased: GrantWaitOptions["onUnreleased"],
 ): Promise<Grant> {
-  const hold = runtime.random.id();
   const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs), waitId: hold };
   const sentAt = runtime.clock.now();
   const timeoutMs = waitMs + RESPONSE_MS;

@@ -64,6 +64,7 @@ function acquiring({
     {
       name: `after a lost response, a try for a ${kind} does not report taken, since the holder may be the caller`,
       steps: [
+        { whenever: release, respond: DONE },
         { call: tryKind, name },
         { request: acquire, respond: "connection breaks" },
         { request: acquire, respond: { error: "taken" } },

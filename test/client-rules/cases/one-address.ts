@@ -1,7 +1,7 @@
 // "One address" of src/client/DESIGN.md.
 import type { Case, Method, Step } from "../case.ts";
 import { CLAIM_KINDS } from "./claim-kinds.ts";
-import { found, GET, WRITES_WITH_ID, WRITTEN } from "./responses.ts";
+import { found, GET, WRITES_WITH_ID, WRITTEN, DONE } from "./responses.ts";
 
 const HALF = { min: 4_750, max: 5_250 };
 
@@ -72,7 +72,7 @@ export const ONE_ADDRESS: readonly Case[] = [
       { fails: "outcome_unknown", afterMs: 0 },
     ],
   },
-  ...CLAIM_KINDS.flatMap(({ kind, tryKind, acquire, granted, returns }): Case[] => {
+  ...CLAIM_KINDS.flatMap(({ kind, tryKind, acquire, release, granted, returns }): Case[] => {
     const fields = kind === "permit" ? { owner: "$owner" } : {};
     const grant: Step[] = [{ whenever: acquire, with: fields, respond: granted }, { returns }];
     return [
@@ -89,12 +89,26 @@ export const ONE_ADDRESS: readonly Case[] = [
         ],
       },
       {
-        name: `if the only address is silent, a try for a ${kind} is retried`,
-        steps: [{ call: tryKind, name: "orders" }, { request: acquire, respond: "nothing" }, grant],
+        name: `if the only address is silent, a try for a ${kind} is retried after 5 s`,
+        steps: [
+          { call: tryKind, name: "orders" },
+          { request: acquire, respond: "nothing" },
+          { request: acquire, afterMs: { min: 5_000, max: 5_300 }, respond: "nothing" },
+        ],
+      },
+      {
+        name: `if one of two addresses is silent, a try for a ${kind} is retried after half of that time`,
+        client: { addresses: 2 },
+        steps: [
+          { call: tryKind, name: "orders" },
+          { request: acquire, to: "a", respond: "nothing" },
+          { request: acquire, to: "b", afterMs: { min: 2_500, max: 2_750 }, respond: "nothing" },
+        ],
       },
       {
         name: `after silence at the only address, a try for a ${kind} does not report taken`,
         steps: [
+          { whenever: release, respond: DONE },
           { call: tryKind, name: "orders" },
           { request: acquire, respond: "nothing" },
           { request: acquire, respond: { error: "taken" } },

@@ -1,5 +1,6 @@
 """Decides whether a wait for a lock or permit continues after a failed call."""
 
+import uuid
 from typing import Literal
 
 from .._errors import HedgerowError
@@ -25,6 +26,8 @@ class ClaimWait:
         self.deadline = deadline
         self.is_try = deadline == since
         """Whether the caller takes only a free lock or permit."""
+        self.hold = str(uuid.uuid4())
+        """Names the permit of the next call. A try keeps it, so a later call gets the permit of an earlier one."""
         self._calls = calls
         self._connect_deadline = now() + calls.timeout
         self._has_responded = False
@@ -50,6 +53,8 @@ class ClaimWait:
         return None
 
     def _record(self, error: HedgerowError, sent_at: float) -> None:
+        if not self.is_try or error.code == "claim_lost":
+            self.hold = str(uuid.uuid4())
         if is_outcome_unknown(error):
             self._earlier_grant = "unknown"
         elif error.code == "claim_lost" and self._earlier_grant == "none":

@@ -18,6 +18,7 @@ from .._runtime.clock import now
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import Timer, result_within, sleep, time_limit
 from .._transport.calls import CLOSE_POLL, Calls
+from .._transport.retry_rules import is_outcome_unknown
 from .._types import Fence
 from .cancel_wait import CANCELED_OPEN, cancel_wait
 from .claim import Claim, Grant
@@ -113,7 +114,7 @@ class Claims:
         seconds = math.inf if timeout is None else seconds_of("timeout", timeout, 0, math.inf)
         async with interrupted_by(self._stopped):
             if seconds == 0:
-                return await self._await_claim(requests, ClaimWait(self._calls, since, since))
+                return await self._try(requests, ClaimWait(self._calls, since, since))
             queue = self._queues.setdefault(requests.what, asyncio.Lock())
             try:
                 async with time_limit(seconds):
@@ -124,6 +125,15 @@ class Claims:
                 return await self._wait_at_node(requests, since, seconds)
             finally:
                 queue.release()
+
+    async def _try(self, requests: GrantRequests, wait: ClaimWait) -> Claim:
+        """After an unknown outcome it releases in the background the permit that it may have got."""
+        try:
+            return await self._await_claim(requests, wait)
+        except HedgerowError as error:
+            if isinstance(requests, PermitRequests) and is_outcome_unknown(error):
+                self._clean_up(_release_unknown(requests, wait.hold))
+            raise
 
     async def _wait_at_node(self, requests: GrantRequests, since: float, seconds: float) -> Claim:
         """The node ends the wait `seconds` after `since`. If it does not respond, the client cancels the wait."""
@@ -151,7 +161,7 @@ class Claims:
             remaining = max(0, wait.deadline - sent_at)
             seconds = min(_MAX_WAIT, remaining - _LAST_WAIT) if remaining > _MAX_WAIT else remaining
             try:
-                grant = await self._await_grant(requests, seconds, waited=sent_at - wait.since)
+                grant = await self._await_grant(requests, seconds, sent_at - wait.since, wait.hold)
                 return await self._confirm(requests, Claim(requests.what, grant, sent_at, self._calls.blocks))
             except HedgerowError as error:
                 if error.code == "already_held" and requests.what in self._canceled and not wait.is_try:
@@ -167,10 +177,10 @@ class Claims:
                     logger.warning("the wait for %s failed, and continues: %s", requests.what, error)
             await sleep(pause)
 
-    async def _await_grant(self, requests: GrantRequests, seconds: float, waited: float) -> Grant:
+    async def _await_grant(self, requests: GrantRequests, seconds: float, waited: float, hold: str) -> Grant:
         """Makes one call. Its request outlasts a cancellation, since only the response has a grant's token."""
         wait_id = str(uuid.uuid4())
-        request = asyncio.create_task(requests.request_grant(seconds, waited, wait_id))
+        request = asyncio.create_task(requests.request_grant(seconds, waited, wait_id, hold))
         try:
             await asyncio.wait([request])
         except asyncio.CancelledError:
@@ -207,6 +217,11 @@ class Claims:
             self._clean_up(self.release(claim)).add_done_callback(lambda _: self._canceled.remove(requests.what))
             raise
         return claim
+
+
+async def _release_unknown(requests: PermitRequests, hold: str) -> None:
+    with suppress(HedgerowError):  # such a permit expires
+        await requests.release(hold, CANCELED_OPEN)
 
 
 def _wait_timeout_error(what: str, seconds: float) -> HedgerowError:

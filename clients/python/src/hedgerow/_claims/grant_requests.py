@@ -1,7 +1,7 @@
 """The requests that acquire, renew and release one lock or permit."""
 
 import math
-import uuid
+from functools import partial
 
 from protobuf.wkt import Duration
 
@@ -33,7 +33,7 @@ class LockRequests:
         self._label = label
         self._lease_ms = lease_ms_of(lease)
 
-    async def request_grant(self, wait: float, waited: float, wait_id: str) -> Grant:
+    async def request_grant(self, wait: float, waited: float, wait_id: str, hold: str) -> Grant:
         """Makes one attempt, which the node holds for up to `wait` seconds. `waited` keeps the queue position."""
         calls, name = self._calls, self._name
         request = pb.AcquireLockRequest(
@@ -71,15 +71,16 @@ class PermitRequests:
         self._name = name
         self._limit = limit
         self._owner = owner
+        self._has_asked = False
+        """Whether a request was sent to a node that knows holds. Another would release any permit of the owner."""
 
-    async def request_grant(self, wait: float, waited: float, wait_id: str) -> Grant:
-        """As for a lock. Each attempt has a new `hold`, which its renewals and its release repeat."""
+    async def request_grant(self, wait: float, waited: float, wait_id: str, hold: str) -> Grant:
+        """As for a lock. `hold` names the permit, also in its renewals and its release."""
         calls, name, limit = self._calls, self._name, self._limit
         if self._owner is not None and not self._hold_support.is_known:
             sent_at = now()
             self._hold_support.check(await calls.attempt(Service.status, pb.StatusRequest(), RESPONSE_TIMEOUT), sent_at)
-        hold = str(uuid.uuid4())
-        owner = self._owner or f"{worker_name()}/{hold}"
+        self._has_asked, owner = True, self._owner_of(hold)
         request = pb.AcquireSemaphoreRequest(
             name=name,
             limit=limit,
@@ -95,11 +96,16 @@ class PermitRequests:
         async def renew(timeout: float) -> Duration | None:
             return (await calls.call(Service.acquire_semaphore, renewal, "read", timeout)).lease
 
-        async def release(timeout: float) -> None:
-            request = pb.ReleaseSemaphoreRequest(name=name, owner=owner, hold=hold)
-            await calls.call(Service.release_semaphore, request, "idempotent", timeout)
+        return Grant(owner, granted.lease, renew, partial(self.release, hold))
 
-        return Grant(owner, granted.lease, renew, release)
+    async def release(self, hold: str, timeout: float) -> None:
+        """Needs no response of the acquisition, unlike the release of a lock."""
+        if self._has_asked:
+            request = pb.ReleaseSemaphoreRequest(name=self._name, owner=self._owner_of(hold), hold=hold)
+            await self._calls.call(Service.release_semaphore, request, "idempotent", timeout)
+
+    def _owner_of(self, hold: str) -> str:
+        return self._owner or f"{worker_name()}/{hold}"
 
 
 GrantRequests = LockRequests | PermitRequests

@@ -3,6 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import { acquireWithin } from "../portable/held-claim.ts";
+import { RenewedClaims } from "../lease/renewed-claims.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { lockTiming, reportedLeaseMs } from "../lease/timing.ts";
 import type { AbandonedLocks } from "./abandoned-locks.ts";
@@ -69,12 +70,20 @@ export class LockLeases {
   readonly #renewed = new RecentMap<string, true>(MAX_KNOWN);
   /** The first waiter by claim, as last reported by the leader. */
   readonly #next = new RecentMap<string, LockWaiter>(MAX_KNOWN);
+  readonly #held: RenewedClaims;
 
   constructor(
     private readonly options: LocksOptions,
     private readonly abandoned: AbandonedLocks,
     private readonly source: LockSource,
-  ) {}
+  ) {
+    this.#held = new RenewedClaims(options.runtime.clock);
+  }
+
+  /** Number of locks that callers hold through this node. */
+  get held(): number {
+    return this.#held.count();
+  }
 
   async acquire(request: LockLeaseRequest, call: CallOptions): Promise<LockLease> {
     const taken = await this.#take(request, call);
@@ -115,9 +124,11 @@ export class LockLeases {
     const { timeoutMs, signal } = call;
     const outcome = await store.renew(row, renewed, { timeoutMs, signal, isUrgent });
     if (outcome === "lost" && protections) {
+      this.#held.delete(claim);
       const message = `lock ${JSON.stringify(name)} is lost: it was revoked, released or taken over`;
       throw new HedgerowError("claim_lost", message);
     }
+    this.#held.add(claim, acquiredMs);
     return { token, heldForMs: reportedLeaseMs(deadline - clock.now()) };
   }
 
@@ -127,6 +138,7 @@ export class LockLeases {
     const claim = claimOf(name, token);
     const next = this.#next.get(claim);
     this.#next.delete(claim);
+    this.#held.delete(claim);
     const outcome = await (next === undefined
       ? this.options.store.release(namedRowName(name), released, call)
       : passLock(this.options, name, released, next, call));
@@ -170,7 +182,9 @@ export class LockLeases {
 
   #leaseOf({ name, leaseMs }: LockLeaseRequest, grant: Omit<LockGrant, "sentAt">): LockLease {
     const token = String(grant.token);
-    this.#leases.set(claimOf(name, token), leaseMs);
+    const claim = claimOf(name, token);
+    this.#leases.set(claim, leaseMs);
+    this.#held.add(claim, leaseMs);
     return { token, heldForMs: reportedLeaseMs(grant.deadline - this.options.runtime.clock.now()) };
   }
 }

@@ -145,7 +145,7 @@ export class Locks {
 
   /** Number of held locks, and of callers that wait for a lock. */
   get stats(): { readonly held: number; readonly waiting: number } {
-    return { held: this.#held.size, waiting: this.#mutexes.waiting };
+    return { held: this.#held.size + this.leases.held, waiting: this.#mutexes.waiting };
   }
 
   /** Messages in progress that tell waiters and the leader of releases. */

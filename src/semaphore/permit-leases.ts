@@ -2,6 +2,7 @@ import { HedgerowError } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader } from "../leader/call-leader.ts";
 import { acquireWithin } from "../portable/held-claim.ts";
+import { RenewedClaims } from "../lease/renewed-claims.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
@@ -48,12 +49,20 @@ interface KnownGrant {
 export class PermitLeases {
   /** By semaphore and owner. */
   readonly #known = new RecentMap<string, KnownGrant>(MAX_KNOWN);
+  readonly #held: RenewedClaims;
 
   /** `acquireOnce` acquires a permit that this node does not renew, and returns the deadline by this node's clock. */
   constructor(
     private readonly options: SemaphoreContext,
     private readonly acquireOnce: (request: PermitRequest, call: CallOptions) => Promise<number>,
-  ) {}
+  ) {
+    this.#held = new RenewedClaims(options.runtime.clock);
+  }
+
+  /** Number of permits that callers hold through this node. */
+  get held(): number {
+    return this.#held.count();
+  }
 
   /** Acquires the owner's permit, or renews it. Returns for how many milliseconds from now the owner holds it. */
   acquire(request: LeaseRequest, call: CallOptions): Promise<number> {
@@ -98,7 +107,7 @@ export class PermitLeases {
         if (leaseMs !== null) return leaseMs;
       } catch (error) {
         if (isKnown && isGoLeaderError(error, this.options)) {
-          this.#known.delete(keyOf(claim));
+          this.#forget(claim);
           throw new HedgerowError("claim_lost", `permit of ${semaphore} is lost: ${error.message}`);
         }
         // The client repeated a broken call, and the node of that call has withdrawn the grant of both.
@@ -121,7 +130,7 @@ export class PermitLeases {
     if (found === null || found.waiting || !isOfHold(found.grant, hold)) return false;
     const claim = { semaphore, owner, grant: found.grant };
     await askLeader(this.options, operation, releasePermit, () => ({ claim }));
-    this.#known.delete(keyOf(claim));
+    this.#forget(claim);
     return true;
   }
 
@@ -132,7 +141,7 @@ export class PermitLeases {
     if (reply.lost.length === 0) {
       return this.#remember(claim, this.options.timing.heldUntil(sentAt, reply.leaseMs));
     }
-    this.#known.delete(keyOf(claim));
+    this.#forget(claim);
     return null;
   }
 
@@ -195,6 +204,12 @@ export class PermitLeases {
   #remember(claim: PermitClaim, heldUntil: number): number | null {
     this.#known.set(keyOf(claim), { grant: claim.grant, heldUntil });
     const leaseMs = reportedLeaseMs(heldUntil - this.options.runtime.clock.now());
+    this.#held.add(keyOf(claim), leaseMs);
     return leaseMs > 0 ? leaseMs : null;
+  }
+
+  #forget(claim: PermitClaim): void {
+    this.#known.delete(keyOf(claim));
+    this.#held.delete(keyOf(claim));
   }
 }

@@ -109,7 +109,7 @@ export class Semaphores {
   get stats(): { readonly held: number; readonly waiting: number } {
     const { all, held } = this.#permits;
     const waiting = all.filter(({ leaving, permit }) => leaving === null && permit === null);
-    return { held: held.length, waiting: waiting.length };
+    return { held: held.length + this.#leases.held, waiting: waiting.length };
   }
 
   /** Returns the semaphore. Throws `invalid_argument` or `too_large` for an invalid name or limit. */

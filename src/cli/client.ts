@@ -1,7 +1,7 @@
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import { type CallOptions, type Interceptor, makeAnyClient } from "@connectrpc/connect";
 import { createClient, type HedgerowClient } from "../client/client.ts";
-import { FetchFailure, UnknownMethod } from "../client/transport/connection.ts";
+import { FetchFailure, isBareTimeout, UnknownMethod } from "../client/transport/connection.ts";
 import type { ClientOptions } from "../client/client-options.ts";
 import { HedgerowError } from "../errors.ts";
 import {
@@ -67,7 +67,8 @@ export async function withClient<T>(
     return await calls.catch((error: unknown) => {
       // Other errors may name the time of something else, such as a call of the application's handler.
       const isLate = timeout < Infinity && HedgerowError.is(error, "timeout");
-      throw isLate ? withWholeTime(error, `not done within ${timeout} ms`) : error;
+      const fix = isBareTimeout(error) ? TIMEOUT_FIX : "";
+      throw isLate ? withWholeTime(error, `not done within ${timeout} ms${fix}`) : error;
     });
   } catch (error) {
     throw servers.explained(error);
@@ -96,6 +97,8 @@ export async function withBulkClient<T>(
     throw servers.explained(error);
   }
 }
+
+const TIMEOUT_FIX = ": check that the node runs, or raise --timeout";
 
 /** Replaces the timeout of one call in an error's message by `whole`, the text for the command's timeout. */
 export function withWholeTime(error: unknown, whole: string): unknown {

@@ -9,7 +9,7 @@ import {
   type UniversalClientResponse,
 } from "@connectrpc/connect/protocol";
 import { createTransport, endStreamFlag } from "@connectrpc/connect/protocol-connect";
-import { HedgerowError, isError } from "../../errors.ts";
+import { HedgerowError, isError, messageOf } from "../../errors.ts";
 import {
   isCertificateRejected,
   errorFromFetch,
@@ -232,8 +232,17 @@ export function failureOf(thrown: unknown): HedgerowError {
   return new HedgerowError("outcome_unknown", message, { cause: error });
 }
 
-/** Adds the fix to the error of a failed connection. Returns other errors unchanged. */
+/** Whether the error is a timeout whose message names neither a cause nor a fix. */
+export function isBareTimeout(error: unknown): boolean {
+  return HedgerowError.is(error, "timeout") && /not done within \d+ ms$/.test(error.message);
+}
+
+/** Adds the fix to the error of a failed connection or a timeout. Returns other errors unchanged. */
 export function withFix(error: unknown): unknown {
+  if (isBareTimeout(error)) {
+    const message = `${messageOf(error)}: check that the node runs, or raise timeoutMs`;
+    return new HedgerowError("timeout", message, { cause: error });
+  }
   if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure)) return error;
   const { code, message, cause } = error;
   const fix = isCertificateRejected(cause.cause)

@@ -130,6 +130,13 @@ const PAUSES: readonly Case[] = [
     ],
   },
   {
+    name: "the timeout of a call names its fix",
+    steps: [
+      [SEND.call, { request: "Send", respond: "nothing" }],
+      { fails: "timeout", saying: "runs, or raise" },
+    ],
+  },
+  {
     name: "a canceled call is not repeated",
     steps: [
       { call: "put", key: "k" },

@@ -235,7 +235,8 @@ describe("a failed call prints one line", () => {
     expect(await run({ get }, "get", "k", "--timeout", "300ms")).toEqual({
       code: 1,
       stdout: "",
-      stderr: "hedgerow get: not done within 300 ms (timeout)\n",
+      stderr:
+        "hedgerow get: not done within 300 ms: check that the node runs, or raise --timeout (timeout)\n",
     });
   });
 

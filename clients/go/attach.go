@@ -143,11 +143,14 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	for failure != nil && failure.Code == ErrTimeout && !hasEnded(ctx) && n.isAskedToWait.Swap(false) {
 		failure = n.awaitEstablished(ctx)
 	}
-	if failure != nil {
-		n.Close()
-		return nil, failure
+	if failure == nil {
+		return n, nil
 	}
-	return n, nil
+	n.Close()
+	if failure.Code == ErrTimeout { // the result still matches ErrTimeout, and the context's error
+		return nil, newError(ErrUnavailable, failure, "%s", failure.Message)
+	}
+	return nil, failure
 }
 
 // awaitEstablished returns nil when the first stream has responded, unless the node has refused something before.

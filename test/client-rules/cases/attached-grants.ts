@@ -286,6 +286,14 @@ export const ATTACHED_GRANTS: readonly Case[] = [
       { returns: null, afterMs: { min: 0, max: 1_100 } },
     ],
   },
+  ...(["connection refused", "connection breaks", "nothing"] as const).map((respond): Case => ({
+    name: `after "${respond}" for its whole time, attach is unavailable`,
+    steps: [
+      { whenever: "Attach", respond },
+      { call: "attach" },
+      { fails: "unavailable", afterMs: { min: 60_000, max: 61_000 } },
+    ],
+  })),
   {
     name: "a refusal that a read would not repeat fails attach at once",
     steps: [

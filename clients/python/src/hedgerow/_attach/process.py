@@ -131,8 +131,8 @@ class AttachedProcess:
             raise self._refusal
         if not self._settled.is_set():
             problem = f"{self._connection.address} did not respond in time"
-            silence = HedgerowError("timeout", f"{problem}: check that its node runs, or raise attach_timeout")
-            raise self._outages.last_error or silence
+            silence, last = f"{problem}: check that its node runs, or raise attach_timeout", self._outages.last_error
+            raise HedgerowError("unavailable", silence if last is None else last.message) from last
 
     def start_handlers(self) -> None:
         self._may_handle.set()

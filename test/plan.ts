@@ -58,6 +58,7 @@ const POD_NEEDS: readonly ToolName[] = ["kubernetes", "container-tools", "python
 const OUTSIDE_SUITES = inFolder(
   "interop",
   "proxies",
+  "proxy-failures",
   "live-updates",
   "conformance",
   "h2spec",

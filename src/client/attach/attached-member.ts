@@ -22,7 +22,7 @@ import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
 import { OfferedRoles, roleError, type RoleName } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
-import { Readiness } from "./readiness.ts";
+import { ProcessReadiness } from "./process-readiness.ts";
 
 /** Maximum milliseconds that `close` waits for handlers and tasks. Docker kills a container after 10 s. */
 const CLOSE_WORK_MS = 5_000;
@@ -50,7 +50,7 @@ export class AttachedMember {
   readonly #ownedObservers: OwnedObservers;
   readonly #memberObservers: MemberObservers<MemberInfo>;
   readonly #outages: OutageLog;
-  readonly #readiness: Readiness;
+  readonly #readiness: ProcessReadiness;
   readonly #loop: AttachLoop;
   /** All running handlers and tasks. */
   readonly #work = new CallGate();
@@ -89,7 +89,7 @@ export class AttachedMember {
       ({ state }) => state === "participant",
     );
     this.#outages = new OutageLog(logger);
-    this.#readiness = new Readiness(logger);
+    this.#readiness = new ProcessReadiness(logger);
     this.#loop = new AttachLoop({
       runtime,
       logger,

@@ -1,7 +1,7 @@
 import type { Logger } from "../../observe/logger.ts";
 
 /** Knows whether the node has once served all work of an attached process, and logs the handlers that it does not serve. */
-export class Readiness {
+export class ProcessReadiness {
   #hasStreamed = false;
   #wasComplete = false;
   #unserved = "";

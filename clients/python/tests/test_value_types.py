@@ -199,6 +199,12 @@ def test_a_step_stores_what_it_did_not_change_as_it_was_stored(annotation: objec
     assert stored_item(key_of(annotation, None, stored)) == stored
 
 
+@pytest.mark.parametrize("annotation", [dict[str, list[float]], pydantic.RootModel[dict[str, list[float]]]])
+def test_an_unchanged_integer_in_a_float_stays_an_integer_for_go(annotation: object) -> None:
+    stored = {"a": [3, 0.5, 4.0]}
+    assert repr(stored_item(key_of(annotation, None, stored))) == repr(stored)
+
+
 def test_a_changed_time_and_another_member_of_a_union_get_nothing_of_the_stored_value() -> None:
     later = datetime(2031, 1, 2, tzinfo=UTC)
     assert stored_item(key_of(datetime, later, "2030-01-02T12:00:00.123456789Z")) == later.isoformat()

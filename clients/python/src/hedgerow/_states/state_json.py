@@ -10,7 +10,7 @@ from .field_warnings import FieldWarnings
 from .hints import class_of, is_dataclass, is_typed_dict
 from .json_text import describe, dump_tree, fix_of, name_of, parse_object, text_of
 from .record_converters import FieldsConverter
-from .unknown_fields import FieldMerger, Objects, objects_of, unknown_fields
+from .unknown_fields import FieldMerger, Objects, objects_of, restore_integers, unknown_fields
 from .varying_defaults import changed_by_decoding, has_varying_default
 from .versions import StateVersions, check_no_version_field
 
@@ -98,6 +98,8 @@ class StateJson:
             is_unchanged = after == loaded.before and text == self._text_to_store(loaded.before)
             if is_unchanged and not self._has_varying_default(loaded):
                 return None
+            if loaded.before is not loaded.stored and restore_integers(loaded.stored, loaded.before, after):
+                text = self._text_to_store(after)
             if loaded.objects and (merged := self._with_unknown_fields(key, loaded, after, warnings)) is not after:
                 after, text = merged, self._text_to_store(merged)
         except (MisfitError, RecursionError) as error:

@@ -31,6 +31,21 @@ def objects_of(value: Any, tree: Any) -> Iterator[tuple[int, object]]:
             yield from objects_of(part, part_tree)
 
 
+def restore_integers(stored: Any, before: Any, after: Any) -> bool:
+    """Puts a stored 3 back into `after` for an unchanged 3.0, which Go refuses as an int. Says if it has found one."""
+    if not (type(stored) is type(before) is type(after) and type(after) in (dict, list)):
+        return False
+    is_dict, has_found = type(after) is dict, False
+    for name in (
+        stored.keys() & before.keys() & after.keys() if is_dict else range(min(map(len, (stored, before, after))))
+    ):
+        if type(item := after[name]) is not float:
+            has_found |= type(item) not in SCALARS and restore_integers(stored[name], before[name], item)
+        elif type(stored[name]) is int and stored[name] == item and repr(before[name]) == repr(item):
+            after[name], has_found = stored[name], True
+    return has_found
+
+
 class FieldMerger:
     """Its methods take three trees of one value: the stored one, and the encodings around the handler's call.
 

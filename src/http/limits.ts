@@ -18,3 +18,6 @@ export function textBytesFor(maxMessageBytes: number): number {
 
 /** Milliseconds for which a stopping node still serves. A busy client needs no more to leave its connections. */
 export const DEFAULT_SHUTDOWN_DELAY_MS = 200;
+
+/** Maximum bytes that the kernel queues for a client that does not read. */
+export const MAX_SOCKET_BYTES = 64 * 1024;

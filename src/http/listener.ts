@@ -5,7 +5,7 @@ import { pathOfUrl } from "../rpc/base-route.ts";
 import { RenewableServer } from "../rpc/renewable-server.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { DEFAULT_SHUTDOWN_DELAY_MS } from "./limits.ts";
+import { DEFAULT_SHUTDOWN_DELAY_MS, MAX_SOCKET_BYTES } from "./limits.ts";
 import { FLAG_NAMES } from "./setting-names.ts";
 import { line } from "./text-response.ts";
 
@@ -63,6 +63,7 @@ export class HttpListener {
         host: this.host,
         port,
         tls: tls && { cert: tls.cert, key: tls.key },
+        maxUnsentBytes: MAX_SOCKET_BYTES,
         fetch: (request, server) => {
           const reply =
             this.#startup.served?.fetch(request, server) ?? this.#fetchEarly(request, server);

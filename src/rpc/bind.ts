@@ -1,4 +1,5 @@
 import { HedgerowError, messageOf, systemErrorCode } from "../errors.ts";
+import { limitUnsentBytes } from "../runtime/socket-buffers.ts";
 
 export type Server = Bun.Server<undefined>;
 
@@ -8,6 +9,8 @@ export interface BindOptions {
   /** 0 for any free port. */
   readonly port: number;
   readonly tls?: Bun.TLSOptions | undefined;
+  /** Maximum bytes that the kernel queues for a peer that does not read. Default: the kernel's own limit. */
+  readonly maxUnsentBytes?: number | undefined;
   readonly fetch: (request: Request, server: Server) => Response | Promise<Response>;
 }
 
@@ -21,7 +24,14 @@ export const IDLE_SECONDS = 120;
  * Opens a server for HTTP/2 and HTTP/1.1 on one port. Throws `unavailable` if the port is in use, and
  * `invalid_argument` if the address cannot be bound. The error is one line and has the fix.
  */
-export function bind({ host, port, tls, fetch }: BindOptions): Server {
+export function bind(options: BindOptions): Server {
+  const server = listen(options);
+  const { maxUnsentBytes } = options;
+  if (maxUnsentBytes !== undefined) limitUnsentBytes(server.port as number, maxUnsentBytes);
+  return server;
+}
+
+function listen({ host, port, tls, fetch }: BindOptions): Server {
   try {
     return Bun.serve({
       fetch,

@@ -11,6 +11,8 @@ import { joinAddress, splitAddress } from "../../node/address.ts";
 import { bindError } from "../../rpc/bind.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { limitUnsentBytes } from "../../runtime/socket-buffers.ts";
+import { MAX_SOCKET_BYTES } from "../limits.ts";
 import { type ListenerOptions, type ListenerTls, Startup } from "../listener.ts";
 import { Connections } from "./connections.ts";
 
@@ -96,6 +98,7 @@ export class GrpcListener {
     }
     const bound = server.address();
     const boundPort = typeof bound === "object" && bound !== null ? bound.port : port;
+    limitUnsentBytes(boundPort, MAX_SOCKET_BYTES);
     return new GrpcListener(joinAddress(host, boundPort), server, clock);
   }
 

@@ -2,11 +2,12 @@ import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import type { HedgerowError } from "../../errors.ts";
 import { CHECK_INTERVAL_MS } from "../../rpc/unsent-replies.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import { MAX_SOCKET_BYTES } from "../limits.ts";
 
 /** Checks for which a write may stay blocked, and again before each attempt to drop its bytes. */
 export const STALLED_CHECKS = 5;
-/** Bytes that a connection buffers for a stream before it blocks a write. */
-const BUFFERED_BYTES = 64 * 1024;
+/** Bytes that the server and the kernel buffer for a stream before a write blocks. */
+const BUFFERED_BYTES = 64 * 1024 + MAX_SOCKET_BYTES;
 
 /** A stream that its client can continue elsewhere. */
 export interface ResumableStream {

@@ -87,6 +87,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # A quarter of the container's memory limit.
+            - name: HEDGEROW_SPILL_MEMORY
+              value: 128MiB
           ports:
             - name: peer
               containerPort: 8080

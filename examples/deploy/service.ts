@@ -5,6 +5,7 @@ const node = await Hedgerow.start({
   store: process.env.HEDGEROW_STORE,
   lockName: process.env.HEDGEROW_LOCK_NAME,
   name: process.env.HEDGEROW_NAME,
+  spillMemory: process.env.HEDGEROW_SPILL_MEMORY,
   waitForStore: true,
   http: {
     listen: ":9090",

@@ -135,9 +135,7 @@ ${clusterVariables(config, names)}
               value: /data
             - name: HEDGEROW_SPILL_DISK
               value: 768MiB
-            # A quarter of the container's memory limit.
-            - name: HEDGEROW_SPILL_MEMORY
-              value: 128MiB
+${SPILL_MEMORY_VARIABLE}
 ${clientVariables(config)}
 ${shardsVariable(config)}${statePrefixVariable(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
 ${port("peer", PORTS.peer)}
@@ -163,6 +161,7 @@ function libraryContainer(config: ManifestConfig, names: Names): string {
           image: ${JSON.stringify(config.serviceImage)}
           env:
 ${clusterVariables(config, names)}
+${SPILL_MEMORY_VARIABLE}
           ports:
 ${port("peer", PORTS.peer)}
 ${port("service", 3000)}
@@ -186,6 +185,7 @@ function libraryWithHttpContainer(config: ManifestConfig, names: Names): string 
           env:
 ${NAMESPACE_VARIABLE}
 ${clusterVariables(config, names)}
+${SPILL_MEMORY_VARIABLE}
 ${clientVariables(config)}
           ports:
 ${port("peer", PORTS.peer)}
@@ -279,6 +279,10 @@ const ROOT_CERT_VARIABLES = `            # Defaults for sslmode and sslrootcert.
             - name: PGSSLROOTCERT
               value: ${ROOT_CERT_FOLDER}/${ROOT_CERT_KEY}
 `;
+
+const SPILL_MEMORY_VARIABLE = `            # A quarter of the container's memory limit.
+            - name: HEDGEROW_SPILL_MEMORY
+              value: 128MiB`;
 
 const NAMESPACE_VARIABLE = `            - name: POD_NAMESPACE
               valueFrom:

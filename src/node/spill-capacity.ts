@@ -3,6 +3,7 @@ import { access, statfs } from "node:fs/promises";
 import { freemem } from "node:os";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
+import { containerMemoryBytes } from "../runtime/memory-limit.ts";
 import type { Compression } from "../spill/limits.ts";
 
 /** Resources that spilled records may use on this node. */
@@ -23,9 +24,8 @@ const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
  * Default memory for spilled records, shared by all nodes that start together. In a container the container's limit
  * counts, not the machine's memory.
  */
-export function defaultMemoryBytes(): number {
-  const limit = process.constrainedMemory() || Infinity; // the cgroup's limit, or the machine's memory
-  const free = Math.min(freemem(), limit - process.memoryUsage.rss());
+export function defaultMemoryBytes(containerBytes: number = containerMemoryBytes()): number {
+  const free = Math.min(freemem(), containerBytes - process.memoryUsage.rss());
   return Math.max(0, Math.floor(free * MEMORY_SHARE));
 }
 

@@ -8,7 +8,8 @@ import { callBytesFor } from "../rpc/limits.ts";
 import type { Isolation } from "../peers/isolation.ts";
 import { connectPeers } from "../peers/peer-clients.ts";
 import { Operation } from "../runtime/operation.ts";
-import { containerMemoryBytes, processLimits } from "../runtime/process-limits.ts";
+import { containerMemoryBytes } from "../runtime/memory-limit.ts";
+import { processLimits } from "../runtime/process-limits.ts";
 import type { CallOptions, Clock, Runtime } from "../runtime/runtime.ts";
 import { systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
@@ -204,8 +205,11 @@ async function startParts(
     goNodes,
     resolve: network === undefined ? resolveAll : undefined,
     scratch: systemScratch(checked.spill.folder),
-    limits: processLimits,
-    containerBytes: containerMemoryBytes(),
+    limits: () => ({
+      ...processLimits(),
+      ...(checked.memoryLimit && { memoryLimitBytes: checked.memoryLimit }),
+    }),
+    containerBytes: checked.memoryLimit ?? containerMemoryBytes(),
     createAttachServer: checked.createAttachServer,
   });
   const { route } = checked;

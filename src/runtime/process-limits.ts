@@ -1,5 +1,6 @@
-import { readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
+import { containerMemoryBytes } from "./memory-limit.ts";
+import { type ReadSystemFile, readSystemFile } from "./system-file.ts";
 import { processStats } from "./system.ts";
 
 /** The resource limits and the usage of this process. 0: unknown. */
@@ -15,9 +16,6 @@ export interface ProcessLimits {
   readonly openFiles: number;
 }
 
-/** Reads a file of the system; null if there is none. */
-type ReadSystemFile = (path: string) => string | null;
-
 export function processLimits(read: ReadSystemFile = readSystemFile): ProcessLimits {
   const { residentBytes, openFiles } = processStats();
   const [, group = "/"] = /^0::(.*)$/m.exec(read("/proc/self/cgroup") ?? "") ?? [];
@@ -28,7 +26,7 @@ export function processLimits(read: ReadSystemFile = readSystemFile): ProcessLim
   const stat = ofGroup("cpu.stat");
   const periods = numberIn(stat, /^nr_periods (\d+)$/m);
   return {
-    memoryLimitBytes: process.constrainedMemory() || totalmem(),
+    memoryLimitBytes: Math.min(containerMemoryBytes(read), totalmem()),
     memoryBytes: residentBytes,
     processors: quota === undefined ? availableParallelism() : Number(quota) / Number(period),
     throttled: periods === 0 ? 0 : numberIn(stat, /^nr_throttled (\d+)$/m) / periods,
@@ -37,20 +35,6 @@ export function processLimits(read: ReadSystemFile = readSystemFile): ProcessLim
   };
 }
 
-/** The memory limit of this process's container in bytes; Infinity if it may use all of the machine's memory. */
-export function containerMemoryBytes(): number {
-  const limit = process.constrainedMemory();
-  return limit > 0 && limit < totalmem() ? limit : Infinity;
-}
-
 function numberIn(text: string, pattern: RegExp): number {
   return Number(pattern.exec(text)?.[1] ?? 0);
-}
-
-function readSystemFile(path: string): string | null {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return null; // another system, or another version of cgroups
-  }
 }

@@ -168,6 +168,11 @@ export interface HedgerowOptions {
   readonly maxMessage?: number | string | undefined;
   /** Maximum open streams of each kind per other node. More fail with `overloaded`. Default 4,096. */
   readonly maxStreams?: number | undefined;
+  /**
+   * Memory at which this process is killed: bytes, or a size such as "512MiB". The budget for clients follows from it.
+   * Default: the limit of its cgroup. Give it where the process cannot see that limit.
+   */
+  readonly memoryLimit?: number | string | undefined;
   /** Maximum concurrent writes from other nodes, and as many messages. More fail with `overloaded`. Default 10,000. */
   readonly maxCalls?: number | undefined;
   /** Addresses of nodes to join through, in addition to the leader that the lock names. See HedgerowNode.join. */
@@ -558,7 +563,7 @@ export function checkOptions(options: HedgerowOptions) {
     sharedSettings: sharedSettings(data),
     spill: {
       folder: data.spillDir || tmpdir(),
-      memoryBytes: data.spillMemory ?? defaultMemoryBytes(),
+      memoryBytes: data.spillMemory ?? defaultMemoryBytes(data.memoryLimit ?? undefined),
       diskBytes: data.spillDisk ?? DEFAULT_DISK_BYTES,
       compression: data.spillCompression,
     },

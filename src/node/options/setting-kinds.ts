@@ -136,6 +136,18 @@ export const optionalSize = readable(
   optional((text) => parseSize(text) ?? undefined),
 );
 
+/** A node needs about this much without any client. */
+const MIN_MEMORY_LIMIT = 64 * 2 ** 20;
+
+export const memoryLimit = readable(
+  "SIZE",
+  "give a size of at least 64MiB, as in 512MiB",
+  optional((text) => {
+    const bytes = parseSize(text) ?? 0;
+    return bytes >= MIN_MEMORY_LIMIT ? bytes : undefined;
+  }),
+);
+
 const integerFrom =
   (min: number, max: number): Read<number> =>
   (text) => {

@@ -108,6 +108,11 @@ export const SETTINGS = {
       fallback: `${DEFAULT_LIMITS.maxStreams}`,
       help: "maximum open streams of each kind per client (its own token, or its IP address) and per other node; a client may have 16 times as many watches, mirrors and subscriptions in its feeds; more are rejected",
     },
+    memoryLimit: {
+      ...kinds.memoryLimit,
+      option: "memoryLimit",
+      help: "memory at which this process is killed, such as 512MiB, from which the budget for clients follows; empty: the limit of its cgroup",
+    },
   }),
   ...inSection("Cluster", {
     lease: {

@@ -45,9 +45,10 @@ export class StreamDelivery {
       memory: node.clientMemory,
       maxMessageBytes: node.config.limits?.maxMessageBytes ?? MAX_MESSAGE_BYTES,
       start: () => messages,
-      endsWithReads: false,
+      role: "handler",
     });
-    const fields = { kind, data: EMPTY, id, attempt: 1, from, stream: { id: this.#id, metadata } };
+    const delivered = { id: this.#id, metadata, ...this.#endpoint.written.batchAdvice };
+    const fields = { kind, data: EMPTY, id, attempt: 1, from, stream: delivered };
     this.#message = {
       fields: { ...fields, ...currentTraceHeaders() },
       deadline: Infinity,

@@ -1,6 +1,7 @@
 import { HedgerowError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { BulkPool, type StreamPools } from "./bulk-pool.ts";
 
 const MIB = 1024 * 1024;
 /** Memory of a node without clients, with its code and its reads in progress. */
@@ -11,6 +12,8 @@ const LIVE_SHARE = 0.5;
 const MIN_BYTES = 16 * MIB;
 /** Share of the free bytes that one stream may queue. So each further stalled stream gets less. */
 const STREAM_SHARE = 1 / 8;
+/** Memory of one end of an open stream of messages. */
+const STREAM_END_BYTES = 32 * 1024;
 const WARN_EVERY_MS = 60_000;
 
 /**
@@ -19,7 +22,23 @@ const WARN_EVERY_MS = 60_000;
  */
 const SHARES = { watches: 0.65, streams: 0.75, responses: 0.9, requests: 1 } as const;
 
-/** `watches`: the items of feeds. `streams`: also their batches, and calls that wait. `responses`: all that waits for a client to read it. */
+/** The shares of bulk work, which thus leaves memory for all other work. */
+const BULK_SHARES = {
+  /** The open streams of senders, and again those of handlers. */
+  openStreams: 0.25,
+  /** Each of the four stages of their messages. */
+  stage: 0.12,
+  /** The batches of streams and spill stores while they arrive. */
+  batches: 0.25,
+  /** Reserved and unread replies to unary calls. */
+  replies: 0.4,
+  /** All uses together, for a large request. */
+  beforeLargeRequest: 0.75,
+  /** Large requests, whatever the other uses hold. */
+  largeRequests: 0.1,
+} as const;
+
+/** `watches`: the items of feeds. `streams`: also calls that wait. `responses`: all that waits for a client to read it. */
 export type MemoryUse = keyof typeof SHARES;
 
 /** The limits from which the budget follows, in bytes. */
@@ -43,12 +62,24 @@ export interface MemoryWaiter {
 export class ClientMemory {
   /** Infinity without a container's limit. */
   readonly limit: number;
-  readonly used: Record<MemoryUse, number> = { watches: 0, streams: 0, responses: 0, requests: 0 };
+  /** `bulk`: the pools. No other use is refused for it. */
+  readonly used: Record<MemoryUse | "bulk", number> = {
+    watches: 0,
+    streams: 0,
+    responses: 0,
+    requests: 0,
+    bulk: 0,
+  };
+  readonly senders: StreamPools;
+  readonly handlers: StreamPools;
+  /** The requests with batches of messages or records. */
+  readonly batches: BulkPool;
   /** Work that got `overloaded`. */
   refusals = 0;
   readonly #waiters = new Set<MemoryWaiter>();
   /** All refusals share one error, so the refused items of a feed share one response. */
   #error: HedgerowError | null = null;
+  /** Bytes of all uses but `bulk`. */
   #total = 0;
   #shortAt = -Infinity;
   #warnedAt = -Infinity;
@@ -60,6 +91,15 @@ export class ClientMemory {
   ) {
     const left = limits.containerBytes - limits.spillBytes - NODE_BYTES;
     this.limit = Math.max(MIN_BYTES, Math.floor(left * LIVE_SHARE));
+    const stage = (): BulkPool => this.#newPool(BULK_SHARES.stage);
+    this.senders = { incoming: stage(), outgoing: stage() };
+    this.handlers = { incoming: stage(), outgoing: stage() };
+    this.batches = this.#newPool(BULK_SHARES.batches);
+  }
+
+  /** Maximum bytes of the reserved and unread replies to unary calls. */
+  get replyBytes(): number {
+    return this.limit * BULK_SHARES.replies;
   }
 
   /** Bytes of responses that one stream may queue now. */
@@ -73,12 +113,27 @@ export class ClientMemory {
     // Blocked writes may exceed the budget for some seconds, which must not stop all calls.
     if (use === "requests")
       return this.#total < limit || used.requests < limit * (SHARES.requests - SHARES.responses);
-    return this.#total < limit && this.isWithinShare(use);
+    return this.#total < limit && used.watches + used.streams < limit * SHARES[use];
   }
 
-  /** Like `hasCapacity`, but ignores requests and responses. So a request that is counted already cannot refuse itself. */
-  isWithinShare(use: "watches" | "streams"): boolean {
-    return this.used.watches + this.used.streams < this.limit * SHARES[use];
+  hasCapacityForLargeRequest(): boolean {
+    const { limit, used } = this;
+    const isFull = this.#total + used.bulk >= limit * BULK_SHARES.beforeLargeRequest;
+    return !isFull || used.requests < limit * BULK_SHARES.largeRequests;
+  }
+
+  /** Counts one end of a stream of messages, until the returned function is called. Throws `overloaded`. */
+  openStream({ incoming, outgoing }: StreamPools): () => void {
+    const isFull = incoming.streams * STREAM_END_BYTES >= this.limit * BULK_SHARES.openStreams;
+    if (isFull) throw this.bulkRefusalError();
+    if (!this.hasCapacity("streams")) throw this.refusalError();
+    const count = (change: 1 | -1): void => {
+      incoming.streams += change;
+      outgoing.streams += change;
+      this.change("streams", change * STREAM_END_BYTES);
+    };
+    count(1);
+    return () => count(-1);
   }
 
   /** Whether work waits for memory, or has lacked it within the last `ms` milliseconds. */
@@ -120,18 +175,38 @@ export class ClientMemory {
 
   /** Counts a refusal, and returns its `overloaded`. */
   refusalError(): HedgerowError {
-    this.refusals++;
     this.reportShortage();
+    return this.bulkRefusalError();
+  }
+
+  /** The same for bulk work beyond its share. That is no shortage for other work, and so ends no stalled watch. */
+  bulkRefusalError(): HedgerowError {
+    this.refusals++;
+    this.#warn();
     this.#error ??= new HedgerowError("overloaded", this.#message);
     return this.#error;
   }
 
-  /** Warns at most once a minute. */
   reportShortage(): void {
     this.#shortAt = this.clock.now();
-    if (this.#shortAt - this.#warnedAt < WARN_EVERY_MS) return;
-    this.#warnedAt = this.#shortAt;
+    this.#warn();
+  }
+
+  /** Warns at most once a minute. */
+  #warn(): void {
+    const now = this.clock.now();
+    if (now - this.#warnedAt < WARN_EVERY_MS) return;
+    this.#warnedAt = now;
     this.logger.warn(this.#message, { ...this.used });
+  }
+
+  #newPool(share: number): BulkPool {
+    return new BulkPool({
+      clock: this.clock,
+      limit: this.limit * share,
+      onChange: (bytes) => (this.used.bulk += bytes),
+      onWait: () => this.#warn(),
+    });
   }
 
   get #message(): string {

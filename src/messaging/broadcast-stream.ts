@@ -1,3 +1,4 @@
+import type { BulkPool } from "../concurrency/bulk-pool.ts";
 import { HedgerowError } from "../errors.ts";
 import type { Address, Replies, StreamCallOptions, PeerStreamInput } from "../rpc/port.ts";
 import { interruptedError } from "../rpc/refusals.ts";
@@ -15,6 +16,8 @@ interface BroadcastStream {
   readonly lifetime: Operation;
   readonly clock: Clock;
   readonly input: PeerStreamInput;
+  /** Counts the replies that wait for the reader. */
+  readonly pool?: BulkPool | undefined;
   readonly targets: readonly Address[];
   open(to: Address, input: PeerStreamInput, call: StreamCallOptions): Promise<Replies>;
   /** Called once, when all streams have ended. */
@@ -26,7 +29,7 @@ interface BroadcastStream {
  * pace: at most one reply per member waits for the reader.
  */
 export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply> {
-  const { clock, input, lifetime, targets } = stream;
+  const { clock, input, lifetime, targets, pool } = stream;
   const replies = new Mailbox<BroadcastReply>({ onLeave: () => lifetime.abandon() });
   const members = targets.map(() => new AbortController());
   const { branches } = new FanOut({
@@ -48,7 +51,11 @@ export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply
     const branch = branches[index] as (typeof branches)[number];
     try {
       const call = { signal: members[index]?.signal, timeoutMs: OPENING_MS };
-      for await (const data of await stream.open(node, branch, call)) await give({ node, data });
+      for await (const data of await stream.open(node, branch, call)) {
+        pool?.change(data.length);
+        await give({ node, data });
+        pool?.change(-data.length);
+      }
     } catch (error) {
       await give({ node, error: HedgerowError.from(error) });
     }

@@ -3,6 +3,8 @@ import { HedgerowError, type LeaderHint } from "../errors.ts";
 import { StreamOpeningSchema } from "../gen/hedgerow/v1/peer_pb.ts";
 import { callLeader, notLeaderError } from "../leader/call-leader.ts";
 import { inCurrentTrace, traceWithin } from "../observe/trace-context.ts";
+import type { StreamPools } from "../concurrency/bulk-pool.ts";
+import type { ClientMemory } from "../concurrency/client-memory.ts";
 import { CallLimiter } from "../concurrency/call-limiter.ts";
 import {
   type Address,
@@ -47,7 +49,17 @@ export function checkMetadata(metadata: Readonly<Record<string, string>>): void 
   throw new HedgerowError("too_large", `metadata: over ${MAX_METADATA_BYTES} bytes, shorten it`);
 }
 
+const inputsOfClients = new WeakSet<StreamInput>();
+
+/** Marks the input of a client's stream, which counts in the clients' memory. */
+export function asInputOfClient<Input extends StreamInput>(input: Input): Input {
+  inputsOfClients.add(input);
+  return input;
+}
+
 export interface StreamsOptions extends MessagingOptions {
+  /** Default: only the limits of links apply. */
+  readonly memory?: ClientMemory | undefined;
   /**
    * Resolves when `onStream` can take a stream. Its error refuses the stream, which the sender may then retry. The sender
    * waits for `timeoutMs`, which an older release does not tell.
@@ -97,6 +109,7 @@ export class Streams {
       what: "streamBroadcast",
       handler: onStreamBroadcast,
     });
+    const pools = options.memory?.handlers;
     this.streamRoutes = [
       serveStream(
         LEADER_STREAM,
@@ -108,10 +121,11 @@ export class Streams {
           const run = () => leader.run(opening, messages, stream);
           return options.beforeStream?.(stream.signal, opening.acceptWithinMs)?.then(run) ?? run();
         },
-        { check: () => this.#checkLeads(), failure: handlerFailedError },
+        { check: () => this.#checkLeads(), failure: handlerFailedError, pools },
       ),
       serveStream(BROADCAST_STREAM, (...stream) => member.run(...stream), {
         failure: handlerFailedError,
+        pools,
       }),
     ];
   }
@@ -150,7 +164,9 @@ export class Streams {
     const opening = this.#openingOf(options);
     const lifetime = new Operation(clock, "streamBroadcast", options, Infinity, shutdown);
     const releaseInput = holdInput(input);
+    const pools = this.#poolsOf(input);
     return broadcastStream({
+      pool: pools?.incoming,
       lifetime,
       clock,
       input,
@@ -158,7 +174,7 @@ export class Streams {
       open: async (to, branch, call) => {
         using operation = new Operation(clock, "streamBroadcast", call, Infinity);
         return await this.#openings.run(operation, 0, () => {
-          const rest = { ...call, timeoutMs: operation.remainingMs() };
+          const rest = { ...call, pools, timeoutMs: operation.remainingMs() };
           return this.#open(to, BROADCAST_STREAM, opening, branch, rest);
         });
       },
@@ -223,6 +239,7 @@ export class Streams {
       return await this.#open(leader.address, LEADER_STREAM, timed, input, {
         timeoutMs,
         signal: end.signal,
+        pools: this.#poolsOf(input),
         onEnd: (error) => {
           detach();
           lifetime[Symbol.dispose]();
@@ -250,6 +267,10 @@ export class Streams {
         : peers.stream(to, kind, opening, input, call);
     // The stream outlives its opening, so the stream belongs to the surrounding span.
     return traceWithin(`open ${kind.name} stream`, inCurrentTrace(open));
+  }
+
+  #poolsOf(input: StreamInput): StreamPools | undefined {
+    return inputsOfClients.has(input) ? this.options.memory?.senders : undefined;
   }
 
   #checkLeads(): void {

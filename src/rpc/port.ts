@@ -4,6 +4,7 @@ import type {
   MessageInitShape,
   MessageShape,
 } from "@bufbuild/protobuf";
+import type { StreamPools } from "../concurrency/bulk-pool.ts";
 import type { HedgerowError } from "../errors.ts";
 import type { TraceHeaders } from "../observe/trace-context.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
@@ -75,6 +76,8 @@ export interface ServedCall {
   readonly reply?: ReplyReservation | undefined;
   /** Maximum milliseconds to wait for that memory. Default: nine tenths of `timeoutMs`. */
   readonly reserveWithinMs?: number | undefined;
+  /** Stops counting the request's memory, for a handler that counts or frees it. Only for clients' calls in Connect. */
+  readonly releaseRequest?: (() => void) | undefined;
 }
 
 export type PeerHandler<I extends DescMessage, O extends DescMessage> = (
@@ -86,6 +89,8 @@ export type PeerHandler<I extends DescMessage, O extends DescMessage> = (
 export interface PeerRoute {
   readonly method: DescMethodUnary;
   readonly handle: (request: unknown, call: ServedCall) => Promise<unknown>;
+  /** Responds to a call in Connect whose request the node has dropped for lack of memory. Default: `overloaded`. */
+  readonly handleDropped?: ((call: ServedCall) => Promise<unknown>) | undefined;
 }
 
 export function serve<I extends DescMessage, O extends DescMessage>(
@@ -119,6 +124,8 @@ export interface StreamCallOptions extends CallOptions {
    * later. Called before each pause. Default: no pause.
    */
   readonly allowedPauseMs?: (() => number) | undefined;
+  /** Limits the memory of this end. Default: only the link's limits. */
+  readonly pools?: StreamPools | undefined;
 }
 
 /**
@@ -168,6 +175,8 @@ export interface StreamRules {
   readonly check?: () => void;
   /** Converts an error of the replies for the other side. Default: HedgerowErrors stay, others become `internal`. */
   readonly failure?: (error: unknown) => HedgerowError;
+  /** Limits the memory of this end. Default: only the link's limits. */
+  readonly pools?: StreamPools | undefined;
 }
 
 /** Serves streams of one kind. `serveStream` creates it and checks the handler's types. */

@@ -70,6 +70,9 @@ export interface ByteRoute {
   /** Counts the calls. Absent if the route counts them itself. */
   readonly traffic?: MethodTraffic | undefined;
   serve(call: IncomingCall): Promise<Uint8Array<ArrayBuffer>>;
+  /** See `PeerRoute.handleDropped`. */
+  readonly serveDropped?:
+    ((call: Omit<IncomingCall, "body">) => Promise<Uint8Array<ArrayBuffer>>) | undefined;
 }
 
 /** Such as `/hedgerow.v1.PeerService/Append`. */
@@ -162,8 +165,16 @@ class UnaryService {
         reservation,
         server,
       );
-      body = await call.within(() => readBody(request, "request", this.#maxBytes, meter));
+      try {
+        body = await call.within(() => readBody(request, "request", this.#maxBytes, meter));
+      } catch (error) {
+        if (route.serveDropped === undefined || !HedgerowError.is(error, "overloaded")) throw error;
+        const reply = await route.serveDropped({ format, call });
+        route.traffic?.succeeded(reply.length);
+        return new Response(reply, REPLY[format]);
+      }
       call.isWhole = true;
+      if (meter !== undefined) call.releaseRequest = () => meter.release();
       if (route.traffic !== undefined) route.traffic.requestBytes += body.length;
       const reply = await route.serve({ body, format, call });
       if (reply.length > this.#maxBytes) throw replyTooLargeError(this.#maxBytes);
@@ -185,15 +196,20 @@ class UnaryService {
   }
 }
 
-function messageRoute({ method, handle }: PeerRoute, traffic?: MethodTraffic): ByteRoute {
+function messageRoute(route: PeerRoute, traffic?: MethodTraffic): ByteRoute {
+  const { method, handle, handleDropped } = route;
+  const encode = (format: Format, reply: unknown) =>
+    (format === "proto" ? encodeKept : encodeJson)(method.output, reply as Message);
   return {
     path: pathOf(method),
     traffic,
     async serve({ body, format, call }) {
       const message = (format === "proto" ? decodeAndKeep : decodeJson)(method.input, body);
-      const reply = (await call.within(() => handle(message, call))) as Message;
-      return (format === "proto" ? encodeKept : encodeJson)(method.output, reply);
+      return encode(format, await call.within(() => handle(message, call)));
     },
+    serveDropped:
+      handleDropped &&
+      (async ({ format, call }) => encode(format, await call.within(handleDropped))),
   };
 }
 
@@ -245,6 +261,7 @@ export class CallInProgress implements ServedCall, Expiring {
   #fail: (error: HedgerowError) => void = () => {};
   /** Whether the whole request has arrived. */
   isWhole = false;
+  releaseRequest: (() => void) | undefined = undefined;
 
   /** `caller` aborts when the caller leaves. Absent for calls in a batch of an older release. */
   constructor(

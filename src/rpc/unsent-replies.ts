@@ -184,7 +184,8 @@ export class UnsentReplies {
   #fits(connection: ClientConnection, bytes: number): boolean {
     const used = this.#unsent + this.#reserved;
     if (used > 0 && this.memory?.hasCapacity("responses") === false) return false;
-    return this.#fitsConnection(connection, bytes) && isWithin(this.limits.totalBytes, used, bytes);
+    const totalBytes = Math.min(this.limits.totalBytes, this.memory?.replyBytes ?? Infinity);
+    return this.#fitsConnection(connection, bytes) && isWithin(totalBytes, used, bytes);
   }
 
   #fitsConnection({ unsent, reserved }: ClientConnection, bytes: number): boolean {

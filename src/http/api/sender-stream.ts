@@ -4,6 +4,7 @@ import {
   StreamEndpoint,
   type StreamEndpointOptions,
 } from "../../messaging/endpoint/stream-endpoint.ts";
+import { asInputOfClient } from "../../messaging/streams.ts";
 import { fromConnectError } from "../../rpc/errors.ts";
 import type { Replies } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
@@ -12,7 +13,7 @@ import type { Timer } from "../../runtime/runtime.ts";
 /** Milliseconds without a call in progress after which a sender counts as dead. */
 const LEASE_MS = 10_000;
 
-interface SenderStreamOptions extends Omit<StreamEndpointOptions, "start" | "endsWithReads"> {
+interface SenderStreamOptions extends Omit<StreamEndpointOptions, "start" | "role"> {
   /** Opens the library's stream. */
   readonly open: (input: Replies, signal: AbortSignal) => AsyncIterator<ReadMessage>;
   /** Aborts with a ConnectError when the node stops, or the sender's token loses its permission. */
@@ -23,7 +24,7 @@ interface SenderStreamOptions extends Omit<StreamEndpointOptions, "start" | "end
 
 /** A stream of OpenStream. It outlasts its end, since the sender may retry its last read. */
 export class SenderStream {
-  readonly #endpoint: StreamEndpoint;
+  readonly endpoint: StreamEndpoint;
   readonly #canceled = new AbortController();
   readonly #unfollow: () => void;
   #calls = 0;
@@ -33,21 +34,19 @@ export class SenderStream {
   /** Throws `overloaded`. */
   constructor(private readonly options: SenderStreamOptions) {
     const { open, ended } = options;
-    const start = (input: Replies) => open(input, this.#canceled.signal);
-    this.#endpoint = new StreamEndpoint({ ...options, start, endsWithReads: true });
+    const start = (input: Replies) => open(asInputOfClient(input), this.#canceled.signal);
+    this.endpoint = new StreamEndpoint({ ...options, start, role: "sender" });
     this.#unfollow = onAbort(ended, () => this.#cut(fromConnectError(ended.reason)));
     this.#lease = this.#newLease();
   }
 
-  /** Runs one call of the sender. The lease begins again when no call is in progress. */
-  async serve<Response>(call: (endpoint: StreamEndpoint) => Promise<Response>): Promise<Response> {
+  /** Counts a call of the sender, until the returned function is called. The lease begins again when no call is in progress. */
+  enterCall(): () => void {
     this.#lease.cancel();
     this.#calls++;
-    try {
-      return await call(this.#endpoint);
-    } finally {
+    return () => {
       if (--this.#calls === 0 && !this.#isClosed) this.#lease = this.#newLease();
-    }
+    };
   }
 
   close(): void {
@@ -64,7 +63,7 @@ export class SenderStream {
 
   /** The other side gets `canceled` or `stopped`: an error of the sender's token would seem to be about its own. */
   #cut(error: HedgerowError): void {
-    this.#endpoint.cut(error);
+    this.endpoint.cut(error);
     const isShared = HedgerowError.is(error, "canceled", "stopped");
     this.#canceled.abort(isShared ? error : undefined);
   }

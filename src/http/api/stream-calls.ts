@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { HedgerowNode } from "../../api/node.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
+import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import {
   HedgerowService,
@@ -8,23 +9,29 @@ import {
   type OpenStreamResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_MESSAGE_BYTES } from "../../limits.ts";
+import { LongPoll } from "../../messaging/endpoint/long-poll.ts";
 import type { StreamEndpoint } from "../../messaging/endpoint/stream-endpoint.ts";
 import { checkMetadata } from "../../messaging/streams.ts";
+import { addressIn } from "../../node/call-forwarder.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { currentTraceRunner } from "../../observe/trace-context.ts";
 import { type PeerRoute, type Replies, serve, type ServedCall } from "../../rpc/port.ts";
 import { pathOf, refusedAtStopError, stoppedError } from "../../rpc/server.ts";
 import { anySignal } from "../../runtime/abort.ts";
+import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { type ClientLimits, clientOfCall, type StreamGate } from "../access/client-address.ts";
 import { ATTACHMENT_HEADER } from "../dismissal.ts";
 import type { StreamTerminator } from "../stream-terminator.ts";
 import { SenderStream } from "./sender-stream.ts";
 
-const { openStream, writeStream, readStream, closeStream } = HedgerowService.method;
+const { openStream, writeStream, readStream, awaitStreams, closeStream } = HedgerowService.method;
 
 /** A read and a write of the sender, and of the handler. */
 const CALLS_PER_STREAM = 4;
+const MAX_AWAITED_STREAMS = 1_024;
+/** Milliseconds between the turns of clients whose batches were dropped on arrival. All at once would be dropped again. */
+const RESEND_INTERVAL_MS = 10;
 
 interface StreamCallsOptions {
   readonly node: HedgerowNode;
@@ -36,26 +43,33 @@ interface StreamCallsOptions {
   readonly ends: StreamTerminator;
 }
 
-/** Serves OpenStream, WriteStream, ReadStream and CloseStream, for senders and for the handlers of attached processes. */
+/** Serves OpenStream and the calls that name streams, for senders and for the handlers of attached processes. */
 export class StreamCalls {
   readonly routes: readonly PeerRoute[];
   readonly #senders = new Map<string, SenderStream>();
   /** The long polls have their own gate, so they keep out no other call. */
   readonly #polls: CallGate;
+  #lastTurnAt = -Infinity;
 
   constructor(private readonly options: StreamCallsOptions) {
     const { forwarder } = options.parts;
     const { maxCalls, maxStreams } = options.limits;
     this.#polls = new CallGate(Math.max(maxCalls, CALLS_PER_STREAM * maxStreams));
     const byId = { noun: "stream", idOf: ({ stream }: { readonly stream: string }) => stream };
-    const polls = [
+    const write = forwarder.route({
+      ...byId,
+      method: writeStream,
+      handle: async (request, call) => {
+        if (request.end && this.#findHandler(request.stream)) throw handlerEndsError();
+        return await this.#serve(request.stream, (endpoint) => endpoint.write(request, call));
+      },
+    });
+    const reads = [
       forwarder.route({
         ...byId,
-        method: writeStream,
-        handle: async (request, call) => {
-          if (request.end && this.#findHandler(request.stream)) throw handlerEndsError();
-          return await this.#serve(request.stream, (endpoint) => endpoint.write(request, call));
-        },
+        method: awaitStreams,
+        idOf: ({ streams }) => firstOfOneNode(streams),
+        handle: async ({ streams }, call) => ({ ready: await this.#awaitReady(streams, call) }),
       }),
       forwarder.route({
         ...byId,
@@ -75,7 +89,8 @@ export class StreamCalls {
     });
     this.routes = [
       serve(openStream, async (request, call) => this.#open(request, call)),
-      ...polls.map((route) => this.#limited(route)),
+      { ...this.#limited(write), handleDropped: (call) => this.#deferWrite(call) },
+      ...reads.map((route) => this.#limited(route)),
       ignoringGone(close),
     ];
   }
@@ -108,12 +123,13 @@ export class StreamCalls {
     try {
       const open = this.#openerOf(request);
       const shared = { clock, memory: parts.clientMemory, maxMessageBytes };
-      this.#senders.set(stream, new SenderStream({ ...shared, open, ended, onClosed }));
+      const sender = new SenderStream({ ...shared, open, ended, onClosed });
+      this.#senders.set(stream, sender);
+      return { stream, maxMessageBytes, ...sender.endpoint.written.batchAdvice };
     } catch (error) {
       leave();
       throw error;
     }
-    return { stream, maxMessageBytes };
   }
 
   /** The library's stream opens at a later call, but belongs to the trace of OpenStream. */
@@ -129,16 +145,54 @@ export class StreamCalls {
       });
   }
 
-  #serve<Response>(
+  async #serve<Response>(
     id: string,
     call: (endpoint: StreamEndpoint) => Promise<Response>,
   ): Promise<Response> {
-    const sender = this.#senders.get(id);
-    if (sender !== undefined) return sender.serve(call);
-    const handler = this.#findHandler(id);
-    if (handler !== undefined) return call(handler);
-    const problem = "the stream has ended, or got no call for too long";
-    throw new HedgerowError("not_found", `${problem}: open a new one`);
+    const endpoint = this.#find(id);
+    if (endpoint === undefined) {
+      const problem = "the stream has ended, or got no call for too long";
+      throw new HedgerowError("not_found", `${problem}: open a new one`);
+    }
+    const leave = this.#senders.get(id)?.enterCall();
+    try {
+      return await call(endpoint);
+    } finally {
+      leave?.();
+    }
+  }
+
+  /** Resolves with the ids of the streams whose reads would not wait. */
+  async #awaitReady(ids: readonly string[], call: ServedCall): Promise<string[]> {
+    const { clock } = this.options;
+    const poll = new LongPoll(clock, call);
+    const changed = new ConditionVariable(clock);
+    using watches = new DisposableStack();
+    for (const id of ids) {
+      const leave = this.#senders.get(id)?.enterCall();
+      if (leave !== undefined) watches.defer(leave);
+      const unwatch = this.#find(id)?.watch(() => changed.wakeAll());
+      if (unwatch !== undefined) watches.defer(unwatch);
+    }
+    for (;;) {
+      const ready = ids.filter((id) => this.#find(id)?.isReadable ?? true);
+      if (ready.length > 0 || poll.isOver) return ready;
+      await poll.waitFor(changed);
+    }
+  }
+
+  /** Responds to a write whose batch the node has dropped on arrival, when it is that client's turn to send it again. */
+  async #deferWrite(call: ServedCall): Promise<{ full: true }> {
+    const { clock } = this.options;
+    const turnMs = Math.max(0, this.#lastTurnAt - clock.now()) + RESEND_INTERVAL_MS;
+    const waitMs = Math.min(turnMs, new LongPoll(clock, call).remainingMs);
+    this.#lastTurnAt = Math.max(this.#lastTurnAt, clock.now() + waitMs);
+    await sleep(clock, waitMs);
+    return { full: true };
+  }
+
+  #find(id: string): StreamEndpoint | undefined {
+    return this.#senders.get(id)?.endpoint ?? this.#findHandler(id);
   }
 
   #findHandler(id: string): StreamEndpoint | undefined {
@@ -152,9 +206,10 @@ export class StreamCalls {
       method,
       handle: (request, call) =>
         this.#polls.run(async () => {
+          const { timeoutMs, releaseRequest } = call;
           const { signal, leave } = anySignal(call.signal ?? stopped, stopped);
           try {
-            return await handle(request, { timeoutMs: call.timeoutMs, signal });
+            return await handle(request, { timeoutMs, signal, releaseRequest });
           } catch (error) {
             throw stopped.aborted ? refusedAtStopError() : error;
           } finally {
@@ -172,6 +227,17 @@ function ignoringGone({ method, handle }: PeerRoute): PeerRoute {
     return {};
   };
   return { method, handle: (request, call) => handle(request, call).catch(ignore) };
+}
+
+/** Throws `invalid_argument`. */
+function firstOfOneNode(ids: readonly string[]): string {
+  const [first] = ids;
+  if (first === undefined || ids.length > MAX_AWAITED_STREAMS)
+    throw usageError(`the call names ${ids.length} streams: give 1 to ${MAX_AWAITED_STREAMS}`);
+  const ending = `@${addressIn(first)}`;
+  if (!ids.every((id) => id === first || id.endsWith(ending)))
+    throw usageError("the streams are at several nodes: make a call for each text after the @");
+  return first;
 }
 
 function handlerEndsError(): HedgerowError {

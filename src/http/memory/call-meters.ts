@@ -5,6 +5,7 @@ import type { BodyMeter } from "../../rpc/read-body.ts";
 import { pathOf } from "../../rpc/server.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { isOpen } from "../access/access.ts";
+import { BatchMeter } from "./batch-meter.ts";
 import { BlockedStreams, type ResumableStream } from "./blocked-streams.ts";
 import { PageBudget, WatchMeter } from "./page-budget.ts";
 
@@ -16,6 +17,8 @@ const CALL_BYTES = 8 * 1024;
 const STREAM_BYTES = 24 * 1024;
 /** A request is held as it came, decoded, and encoded for the leader or the database. */
 const COPIES = 3;
+/** Requests above these bytes are bulk work, which leaves memory for smaller ones. */
+const LARGE_REQUEST_BYTES = 64 * 1024;
 
 /** Calls that keep a lease or free memory, and the operator's view. They pass a full node. See also `withWaitMemory`. */
 const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
@@ -37,11 +40,16 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.detach,
     methods.changeFeed,
     methods.readStream,
+    methods.awaitStreams,
     methods.closeStream,
     methods.spillClose,
     methods.spillFree,
     methods.status,
   ].map(pathOf),
+);
+
+const WITH_BATCH: ReadonlySet<string> = new Set(
+  [methods.writeStream, methods.spillAppend].map(pathOf),
 );
 
 const RESUMABLE: ReadonlySet<DescMethod> = new Set([
@@ -59,8 +67,10 @@ export type CallMeters = (path: string) => CallMeter | undefined;
 export function callMeters(memory: ClientMemory, clock: Clock): CallMeters | undefined {
   if (memory.limit === Infinity) return undefined;
   const blocked = new BlockedStreams(memory, clock);
-  return (path) =>
-    ALWAYS_ADMITTED.has(path) || isOpen(path) ? undefined : new CallMeter(memory, blocked);
+  return (path) => {
+    if (ALWAYS_ADMITTED.has(path) || isOpen(path)) return undefined;
+    return new CallMeter(memory, blocked, WITH_BATCH.has(path) ? new BatchMeter(memory) : null);
+  };
 }
 
 /** Counts the memory of one call or stream, until `release`. */
@@ -71,15 +81,20 @@ export class CallMeter implements BodyMeter {
   constructor(
     private readonly memory: ClientMemory,
     private readonly blocked: BlockedStreams,
+    /** Counts the request in this meter's place. */
+    private readonly batch: BatchMeter | null,
   ) {}
 
   /** An open stream is not refused, since its earlier messages have had their effect. */
   countBody(length: number): void {
+    if (this.batch !== null) return this.batch.countBody(length);
     if (this.#state === "stream") this.#setRequestBytes(COPIES * length);
     const bytes = CALL_BYTES + COPIES * length;
     if (this.#state !== "call" || bytes <= this.#requestBytes) return;
     this.#setRequestBytes(0); // a request is not refused for its own size
     if (!this.memory.hasCapacity("requests")) throw this.memory.refusalError();
+    if (length > LARGE_REQUEST_BYTES && !this.memory.hasCapacityForLargeRequest())
+      throw this.memory.bulkRefusalError();
     this.#setRequestBytes(bytes);
   }
 
@@ -110,6 +125,7 @@ export class CallMeter implements BodyMeter {
   release(): void {
     if (this.#state === "stream") this.memory.release("streams", STREAM_BYTES);
     this.#state = "released";
+    this.batch?.release();
     this.#setRequestBytes(0);
   }
 

@@ -22,10 +22,14 @@ export class LongPoll {
     return this.clock.now() >= this.#until;
   }
 
+  get remainingMs(): number {
+    return Math.max(0, this.#until - this.clock.now());
+  }
+
   /** Resolves at a change, when the time is over, or when the caller leaves. Throws `canceled` if it has left before. */
   waitFor(change: ConditionVariable): Promise<void> {
     const { signal } = this.call;
     if (signal?.aborted) throw new HedgerowError("canceled", "the caller left");
-    return change.wait(Math.max(0, this.#until - this.clock.now()), signal);
+    return change.wait(this.remainingMs, signal);
   }
 }

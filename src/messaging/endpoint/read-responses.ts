@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { BroadcastReply } from "../../api/messages.ts";
-import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import { type BulkPool, SMALL_TRANSFER_BYTES } from "../../concurrency/bulk-pool.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { EventLoopBudget, StreamBudget } from "../../concurrency/event-loop-budget.ts";
 import { HedgerowError } from "../../errors.ts";
@@ -9,7 +9,6 @@ import { BatchBuilder, MAX_BATCH_BYTES, OFFSET_BYTES } from "../../rpc/byte-batc
 import { readyValue } from "../../runtime/ready-value.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { LongPoll } from "./long-poll.ts";
-import { SMALL_BATCH_BYTES } from "./written-messages.ts";
 
 /** Bytes of a part beside its messages, address and failure. */
 const PART_BYTES = 32;
@@ -42,10 +41,13 @@ export class ReadResponses {
   /** What follows the gathered parts; null while more may come. */
   #end: HedgerowError | "done" | null = null;
   #isCut = false;
+  /** Whether the client has asked for messages, and has got none since. */
+  #isWanted = false;
+  readonly #watchers = new Set<() => void>();
 
   constructor(
     private readonly clock: Clock,
-    private readonly memory: ClientMemory,
+    private readonly pool: BulkPool,
   ) {
     this.#changed = new ConditionVariable(clock);
   }
@@ -55,11 +57,17 @@ export class ReadResponses {
     const budget = new StreamBudget(EventLoopBudget.ofStreams(this.clock));
     try {
       while (!this.#isCut) {
+        if (!this.#mayAsk) {
+          await this.#changed.wait(Infinity);
+          continue;
+        }
         const asked = source.next();
         const step = readyValue(asked) ?? (await asked);
         if (step.done === true) break;
         const bytes = this.#bytesOf(step.value);
+        this.pool.change(bytes);
         while (!this.#fits(bytes)) await this.#changed.wait(Infinity);
+        this.pool.change(-bytes);
         if (this.#isCut) break;
         this.#add(step.value);
         const turn = budget.pass(bytes);
@@ -70,7 +78,23 @@ export class ReadResponses {
     } catch (error) {
       this.#end ??= HedgerowError.from(error);
     }
-    this.#changed.wakeAll();
+    this.#wakeReaders();
+  }
+
+  get isReadable(): boolean {
+    return this.#parts.size > 0 || this.#end !== null;
+  }
+
+  /** Counts as a waiting read. Calls `onReadable` when messages or the end have come, until the returned function is called. */
+  watch(onReadable: () => void): () => void {
+    this.#want();
+    this.#watchers.add(onReadable);
+    return () => this.#watchers.delete(onReadable);
+  }
+
+  /** Drops the response with this number, which the client has. */
+  confirm(sequence: bigint): void {
+    if (sequence === this.#sequence) this.#dropLast();
   }
 
   /** Returns the same response to all calls with one number. Throws `conflict` for a number that is over, or too high. */
@@ -80,7 +104,8 @@ export class ReadResponses {
       if (sequence === this.#sequence && this.#last !== null) return this.#last.response;
       if (sequence !== this.#sequence + 1n) throw this.#orderError(sequence);
       this.#dropLast();
-      if (this.#parts.size > 0 || this.#end !== null || poll.isOver) return this.#takeResponse();
+      if (this.isReadable || poll.isOver) return this.#takeResponse();
+      this.#want();
       await poll.waitFor(this.#changed);
     }
   }
@@ -91,8 +116,25 @@ export class ReadResponses {
     this.#isCut = true;
     this.#end = error;
     this.#dropLast();
-    this.memory.release("streams", this.#gatheredBytes);
+    this.pool.change(-this.#gatheredBytes);
     this.#clearParts();
+    this.#wakeReaders();
+  }
+
+  /** While memory is short, messages stay with their sender until the client asks for them. */
+  get #mayAsk(): boolean {
+    return this.pool.isAmple || (this.#isWanted && this.#gatheredBytes < this.pool.batchBytes);
+  }
+
+  #want(): void {
+    if (this.#isWanted) return;
+    this.#isWanted = true;
+    this.#changed.wakeAll();
+  }
+
+  #wakeReaders(): void {
+    this.#changed.wakeAll();
+    for (const onReadable of this.#watchers) onReadable();
   }
 
   /** Bytes by which the next response grows. */
@@ -103,22 +145,19 @@ export class ReadResponses {
     return partBytes + length + OFFSET_BYTES;
   }
 
-  /** A node that is short of memory gathers less. */
   #fits(bytes: number): boolean {
-    const total = this.#gatheredBytes + bytes + PART_BYTES;
-    if (this.#gatheredBytes === 0 || total <= SMALL_BATCH_BYTES) return true;
-    return total <= MAX_BATCH_BYTES && total <= this.memory.streamBytes;
+    return this.#gatheredBytes === 0 || this.#gatheredBytes + bytes + PART_BYTES <= MAX_BATCH_BYTES;
   }
 
   #add(message: ReadMessage): void {
     const bytes = this.#bytesOf(message);
     // The other messages of this turn of the event loop, and the stream's end, share the response.
-    if (this.#parts.size === 0) this.clock.schedule(0, () => this.#changed.wakeAll());
+    if (this.#parts.size === 0) this.clock.schedule(0, () => this.#wakeReaders());
     if (message instanceof Uint8Array) this.#partOf("").messages.add(message);
     else if ("data" in message) this.#partOf(message.node).messages.add(message.data);
     else this.#partOf(message.node).failure = HedgerowError.from(message.error);
     this.#gatheredBytes += bytes;
-    this.memory.take("streams", bytes);
+    this.pool.change(bytes);
   }
 
   #partOf(node: string): Part {
@@ -136,7 +175,10 @@ export class ReadResponses {
       messages: messages.toWire(),
       ...failureField(failure),
     }));
-    const response = { ...this.#endFields, parts };
+    const idle = !this.isReadable;
+    const wantsReceipt = this.#gatheredBytes > SMALL_TRANSFER_BYTES && this.pool.isLimited;
+    const response = { ...this.#endFields, parts, idle, wantsReceipt };
+    this.#isWanted = idle;
     this.#sequence++;
     this.#last = { response, bytes: this.#gatheredBytes };
     this.#clearParts();
@@ -155,7 +197,7 @@ export class ReadResponses {
   }
 
   #dropLast(): void {
-    this.memory.release("streams", this.#last?.bytes ?? 0);
+    this.pool.change(-(this.#last?.bytes ?? 0));
     this.#last = null;
   }
 

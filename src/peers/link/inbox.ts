@@ -28,7 +28,13 @@ export class Inbox implements Received {
     private readonly onLeft: () => void,
     /** Called before each read. May end the inbox. */
     private readonly beforeRead?: () => void,
+    /** Called when the reader begins to wait for a message. */
+    private readonly onAwaited?: () => void,
   ) {}
+
+  get isAwaited(): boolean {
+    return this.#waiting.length > 0;
+  }
 
   /** Whether the caller of `push` may reuse the message's memory at once. */
   get consumesAtOnce(): boolean {
@@ -101,8 +107,9 @@ export class Inbox implements Received {
       return Promise.resolve({ done: false, value });
     }
     return new Promise((resolve, reject) => {
-      if (this.#end === null) this.#waiting.push({ resolve, reject });
-      else this.#finish({ resolve, reject });
+      if (this.#end !== null) return this.#finish({ resolve, reject });
+      this.#waiting.push({ resolve, reject });
+      this.onAwaited?.();
     });
   }
 

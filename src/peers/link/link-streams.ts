@@ -100,21 +100,27 @@ export class LinkStreams implements StreamTransport {
     kind: StreamKind<H>,
     opening: MessageInitShape<H>,
     input: PeerStreamInput,
-    { signal, timeoutMs = DEFAULT_TIMEOUT_MS, onEnd, allowedPauseMs }: StreamCallOptions = {},
+    {
+      signal,
+      timeoutMs = DEFAULT_TIMEOUT_MS,
+      onEnd,
+      allowedPauseMs,
+      pools,
+    }: StreamCallOptions = {},
   ): Promise<Received> {
     const { peer, clock } = this.options;
     const what = `${kind.name} to ${peer}`;
     if (signal?.aborted) return Promise.reject(canceledError(what, signal));
     if (this.link.endError !== null) return Promise.reject(this.link.endError);
     if (!this.#allows(kind)) return Promise.reject(tooManyStreamsError(kind.name, this.limits));
-    const stream = new MultiplexedStream(++this.#lastId, "client", this, kind);
+    const stream = new MultiplexedStream(++this.#lastId, "client", this, { ...kind, pools });
     this.#streams.set(stream.id, stream);
     this.#count(kind, stream.id);
     this.#traffic.opened++;
     this.link.onStarted();
     const bytes = toBinary(kind.opening, create(kind.opening, opening));
     const open = { kind: kind.name, opening: bytes, ...currentTraceHeaders() };
-    this.sendFrame({ stream: stream.id, open });
+    this.sendFrame({ stream: stream.id, open, ...strictField(stream) });
     const send = inCurrentTrace(() => stream.send(input)); // another stream's trace may have opened the link
     stream.grant();
     return new Promise((resolve, reject) => {
@@ -191,8 +197,10 @@ export class LinkStreams implements StreamTransport {
   onFrame(frame: StreamFrame): void {
     const { stream: id, open, taken } = frame;
     if (open !== undefined && this.link.endError === null) this.#take(id, open);
+    const stream = this.#streams.get(id);
+    if (frame.strict) stream?.followStrictCredit();
     if (taken) this.#opening.get(id)?.();
-    this.#streams.get(id)?.receiveFrame(frame);
+    stream?.receiveFrame(frame);
   }
 
   sendMessage(stream: number, data: Uint8Array): Promise<void> | undefined {
@@ -275,7 +283,7 @@ export class LinkStreams implements StreamTransport {
     taken.then(
       (replies) => {
         if (!stream.over) {
-          this.sendFrame({ stream: stream.id, taken: true });
+          this.sendFrame({ stream: stream.id, taken: true, ...strictField(stream) });
           stream.grant();
         }
         stream.send(replies);
@@ -292,6 +300,10 @@ export class LinkStreams implements StreamTransport {
     }
     return seen;
   }
+}
+
+function strictField({ isStrict }: MultiplexedStream): { strict?: true } {
+  return isStrict ? { strict: true } : {};
 }
 
 function tooManyStreamsError(kind: string, { maxStreams }: StreamLimits): HedgerowError {

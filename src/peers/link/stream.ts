@@ -5,10 +5,12 @@ import type { TraceHeaders } from "../../observe/trace-context.ts";
 import { fromBatchError, publicError, toBatchError } from "../../rpc/errors.ts";
 import type { Received, ServedStream, PeerStreamInput, StreamRules } from "../../rpc/port.ts";
 import { MAX_MESSAGE_BYTES } from "../../limits.ts";
+import { SMALL_TRANSFER_BYTES } from "../../concurrency/bulk-pool.ts";
 import { StreamBudget, type EventLoopBudget } from "../../concurrency/event-loop-budget.ts";
 import { Inbox } from "./inbox.ts";
 import { checkMessage, iteratorOf, type InputIterator } from "./input.ts";
 import { FIRST_CREDIT_BYTES, MESSAGE_COST_BYTES, type StreamLimits } from "./limits.ts";
+import { ReceivePacer } from "./receive-pacer.ts";
 
 /** The connection of a stream, which it shares with others. */
 export interface StreamTransport {
@@ -47,6 +49,16 @@ interface MultiplexedStreamOptions extends StreamRules {
 export class MultiplexedStream implements ServedStream {
   readonly isBytes: boolean;
   readonly #inbox: Inbox;
+  /** null without a memory limit. */
+  readonly #pacer: ReceivePacer | null;
+  /** Whether the other side has a pacer. */
+  #isPeerStrict = false;
+  /** Whether the other side has granted any credit beyond the first. */
+  #hasGotCredit = false;
+  /** Credit that the other side's next message needs; 0 if it has not asked. */
+  #needed = 0;
+  /** Continues a pump that waits for credit before it reads its source. */
+  #onCredit: (() => void) | null = null;
   /** Bytes that this end may still send. The last message may exceed them. */
   #credit = FIRST_CREDIT_BYTES;
   /** Bytes that the other side may still send, and received bytes that are unread. */
@@ -72,11 +84,19 @@ export class MultiplexedStream implements ServedStream {
     private readonly rules: MultiplexedStreamOptions = {},
   ) {
     this.isBytes = rules.isBytes === true;
+    const pool = rules.pools?.incoming;
+    this.#pacer = pool?.isLimited === true ? new ReceivePacer(pool, () => this.grant()) : null;
     this.#inbox = new Inbox(
       (message) => this.#onTaken(message),
       () => this.#onLeft(),
       rules.check && (() => this.#check()),
+      this.#pacer === null ? undefined : () => this.grant(),
     );
+  }
+
+  /** See `StreamFrame.strict`. */
+  get isStrict(): boolean {
+    return this.#pacer !== null;
   }
 
   get messages(): Received {
@@ -128,11 +148,31 @@ export class MultiplexedStream implements ServedStream {
 
   /** Gives the other side more credit. */
   grant(): void {
-    const window = this.transport.window();
-    const more = window - this.#granted - this.#waiting;
-    if (more < window / 2) return;
+    const more =
+      this.#needed > this.#granted && this.#needed > 0
+        ? this.#neededCredit()
+        : this.#windowCredit();
+    if (more <= 0 || this.#over) return;
     this.#granted += more;
     this.transport.sendFrame({ stream: this.id, credit: more });
+  }
+
+  /** The credit that refills the window; 0 while half of it is in use. */
+  #windowCredit(): number {
+    const linkWindow = this.transport.window();
+    const isFirst = this.#pacer?.hasReader === false;
+    const window = this.#pacer?.window(linkWindow, this.#inbox.isAwaited) ?? linkWindow;
+    const more = window - this.#granted - this.#waiting;
+    if (window === 0) return 0;
+    if (isFirst) return Math.max(1, more); // tells the other side that a reader has come
+    return more < window / 2 ? 0 : more;
+  }
+
+  /** The credit that the announced message lacks; 0 while that message must wait. */
+  #neededCredit(): number {
+    if (this.#over || this.#isLeft || this.#waiting >= this.transport.window()) return 0;
+    if (this.#pacer?.admits(this.#needed, this.#inbox.isAwaited) === false) return 0;
+    return Math.max(this.#needed - this.#granted, this.#windowCredit());
   }
 
   receiveMessage(data: Uint8Array): void {
@@ -155,6 +195,8 @@ export class MultiplexedStream implements ServedStream {
       this.fail(new HedgerowError("overloaded", "the stream got more than its credit"));
     }
     this.#granted -= MESSAGE_COST_BYTES;
+    this.#needed = 0;
+    this.#pacer?.endReservation();
   }
 
   receivePart(data: Uint8Array): void {
@@ -172,10 +214,23 @@ export class MultiplexedStream implements ServedStream {
     this.#inbox.push(data);
   }
 
-  receiveFrame({ credit, end }: StreamFrame): void {
+  /** Called before this end sends, if the other side is strict. */
+  followStrictCredit(): void {
+    this.#isPeerStrict = true;
+  }
+
+  receiveFrame({ credit, end, neededCredit }: StreamFrame): void {
     if (credit > 0 && !this.#over) {
       this.#credit += credit;
-      if (this.#held !== null && this.#credit > 0) this.#flushOrQueue();
+      this.#hasGotCredit = true;
+      if (this.#held !== null && this.#hasCreditFor(this.#held.data)) this.#flushOrQueue();
+      this.#onCredit?.();
+    }
+    if (neededCredit > this.#maxMessageBytes + MESSAGE_COST_BYTES) {
+      this.fail(tooLargeError(this.#maxMessageBytes));
+    } else if (neededCredit > 0) {
+      this.#needed = neededCredit;
+      this.grant();
     }
     if (end === undefined) return;
     if (end.error !== undefined) this.#finish(fromBatchError(end.error));
@@ -209,6 +264,10 @@ export class MultiplexedStream implements ServedStream {
     let isAsked = true;
     try {
       for (;;) {
+        while (!this.#mayReadSource) {
+          await new Promise<void>((resolve) => (this.#onCredit = resolve));
+          if (this.#over) return;
+        }
         isAsked = true;
         const { done, value } = await source.next();
         isAsked = false;
@@ -218,8 +277,14 @@ export class MultiplexedStream implements ServedStream {
         this.#check();
         if (this.#over) return;
         const sent =
-          this.#credit > 0 && this.transport.writable ? this.#write(data) : this.#hold(data);
-        if (sent !== undefined) await sent;
+          this.#hasCreditFor(data) && this.transport.writable
+            ? this.#write(data)
+            : this.#hold(data);
+        if (sent !== undefined) {
+          this.rules.pools?.outgoing.change(data.length);
+          await sent;
+          this.rules.pools?.outgoing.change(-data.length);
+        }
         if (this.#over) return;
         const turn = share.pass(data.length);
         if (turn === undefined) continue;
@@ -244,8 +309,24 @@ export class MultiplexedStream implements ServedStream {
   #hold(data: Uint8Array): Promise<void> {
     return new Promise((sent) => {
       this.#held = { data, sent };
-      if (this.#credit > 0) this.#flushOrQueue();
+      if (this.#hasCreditFor(data)) this.#flushOrQueue();
+      else if (this.#needsFullCredit(data))
+        this.transport.sendFrame({ stream: this.id, neededCredit: costOf(data) });
     });
+  }
+
+  /** A message that waits in its source costs this node no memory. A handler starts with the first read of its replies. */
+  get #mayReadSource(): boolean {
+    if (!this.#isPeerStrict) return true;
+    return this.#credit > 0 && (this.#hasGotCredit || this.role === "server");
+  }
+
+  #hasCreditFor(data: Uint8Array): boolean {
+    return this.#credit >= (this.#needsFullCredit(data) ? costOf(data) : 1);
+  }
+
+  #needsFullCredit(data: Uint8Array): boolean {
+    return this.#isPeerStrict && data.length > SMALL_TRANSFER_BYTES;
   }
 
   #flushOrQueue(): void {
@@ -280,18 +361,20 @@ export class MultiplexedStream implements ServedStream {
     const cost = costOf(message);
     this.#waiting -= cost;
     if (this.#over) return;
+    this.grant(); // the message still counts, since its reader holds it
     this.#keep(-cost);
-    this.grant();
   }
 
   #keep(bytes: number): void {
     this.#kept += bytes;
     this.transport.keep(bytes);
+    this.#pacer?.keep(bytes);
   }
 
   /** A handler may leave its input unread. A caller that stops reading the replies ends the stream. */
   #onLeft(): void {
     this.#isLeft = true;
+    this.#pacer?.endReservation();
     this.#keep(-this.#kept);
     if (this.role === "client")
       this.fail(new HedgerowError("canceled", "the caller left the stream"));
@@ -301,6 +384,8 @@ export class MultiplexedStream implements ServedStream {
     if (this.#over) return;
     this.#over = true;
     this.#reason = error;
+    this.#pacer?.endReservation();
+    this.#onCredit?.();
     this.#keep(-this.#kept);
     this.#inbox.end(error);
     const source = this.#source;

@@ -17,6 +17,7 @@ export interface Outcome {
   readonly tiers?: readonly number[];
   readonly count?: number;
   readonly sha256?: string;
+  readonly outcomes?: readonly string[];
   readonly isHeld?: boolean;
   readonly sends?: readonly { readonly ms: number; readonly reply: string }[];
 }
@@ -34,9 +35,14 @@ export class BulkDriver {
     private readonly process: Process,
   ) {}
 
-  static async start(language: Language, url: string): Promise<BulkDriver> {
-    commands[language] ??= BULK_DRIVERS[language]();
-    const process = startProcess([url, FILLING], tmpdir(), {}, await commands[language]);
+  /** `command` replaces the language's driver, as by one with an older client. */
+  static async start(
+    language: Language,
+    url: string,
+    command?: readonly string[],
+  ): Promise<BulkDriver> {
+    command ??= await (commands[language] ??= BULK_DRIVERS[language]());
+    const process = startProcess([url, FILLING], tmpdir(), {}, command);
     return new BulkDriver(language, process);
   }
 

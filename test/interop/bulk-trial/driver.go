@@ -3,6 +3,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -15,6 +16,8 @@ import (
 	"maps"
 	"os"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"hedgerow"
@@ -25,6 +28,7 @@ type fields map[string]any
 type command struct {
 	Method, Store           string
 	Count, PauseAt, LeaseMs int
+	Streams, Bytes, IdleMs  int
 	Metadata                map[string]string
 	ReadsLast               bool
 }
@@ -124,6 +128,56 @@ func streamToLeader(ctx context.Context, c command) (fields, error) {
 	return digestOf(stream.Replies(), nil)
 }
 
+// echoOutcome returns "complete" or "wrong".
+func echoOutcome(ctx context.Context, c command, started *atomic.Int64) (string, error) {
+	stream, err := cluster.StreamToLeader(ctx, hedgerow.Metadata(c.Metadata))
+	if err != nil {
+		return "", err
+	}
+	defer stream.Close()
+	go func() { // Recv returns the same failures
+		for i := 0; i < c.Count && stream.Send(bytes.Repeat([]byte{byte(i)}, c.Bytes)) == nil; i++ {
+			if i == 0 {
+				time.Sleep(time.Duration(c.IdleMs) * time.Millisecond)
+			}
+		}
+		_ = stream.CloseSend()
+	}()
+	echoes := 0
+	for echo, err := range stream.Replies() {
+		if err != nil || len(echo) != c.Bytes || echo[c.Bytes-1] != byte(echoes) {
+			return "wrong", err
+		}
+		if echoes++; echoes == 1 && started.Add(1) == int64(c.Streams) {
+			emit("started", nil)
+		}
+	}
+	if echoes != c.Count {
+		return "wrong", nil
+	}
+	return "complete", nil
+}
+
+func echoOutcomes(ctx context.Context, c command) fields {
+	outcomes := make([]any, c.Streams)
+	var started atomic.Int64
+	var all sync.WaitGroup
+	for i := range outcomes {
+		all.Add(1)
+		go func() {
+			defer all.Done()
+			outcome, err := echoOutcome(ctx, c, &started)
+			outcomes[i] = outcomeOf(fields{"code": outcome}, err)["code"]
+		}()
+	}
+	all.Wait()
+	return fields{"outcomes": outcomes}
+}
+
+func sleepFor(milliseconds string) {
+	time.Sleep(time.Duration(must(strconv.Atoi(milliseconds))) * time.Millisecond)
+}
+
 func streamBroadcast(ctx context.Context, count int) (fields, error) {
 	stream, err := cluster.StreamBroadcast(ctx)
 	if err != nil {
@@ -138,12 +192,16 @@ func streamBroadcast(ctx context.Context, count int) (fields, error) {
 
 func onStream(_ context.Context, stream *hedgerow.IncomingStream) error {
 	if stream.Metadata["echo"] != "" {
-		return echo(stream)
+		return echo(stream, "0")
+	}
+	if stream.Metadata["pauseMs"] != "" {
+		sleepFor(stream.Metadata["pauseMs"])
+		return echo(stream, stream.Metadata["delayMs"])
 	}
 	emit("handled", outcomeOf(digestOf(stream.Messages(), func(count int) {
 		if count == 1 {
 			emit("began", nil)
-			time.Sleep(time.Duration(must(strconv.Atoi(stream.Metadata["stallMs"]))) * time.Millisecond)
+			sleepFor(stream.Metadata["stallMs"])
 		}
 		if count%1000 == 0 {
 			time.Sleep(20 * time.Millisecond)
@@ -152,11 +210,12 @@ func onStream(_ context.Context, stream *hedgerow.IncomingStream) error {
 	return nil
 }
 
-func echo(stream *hedgerow.IncomingStream) error {
+func echo(stream *hedgerow.IncomingStream, delayMs string) error {
 	for message, err := range stream.Messages() {
 		if err != nil {
 			return err
 		}
+		sleepFor(delayMs)
 		if err := stream.Send(message); err != nil {
 			return err
 		}
@@ -223,6 +282,8 @@ func run(ctx context.Context, c command) (fields, error) {
 		return nil, store.Close()
 	case "Stream":
 		return streamToLeader(ctx, c)
+	case "Streams":
+		return echoOutcomes(ctx, c), nil
 	case "StreamBroadcast":
 		return streamBroadcast(ctx, c.Count)
 	case "Broadcast":

@@ -48,8 +48,37 @@ async function* dataOf(...replyLists) {
   }
 }
 
+async function* slowEcho(messages, { pauseMs, delayMs }) {
+  await sleep(Number(pauseMs));
+  for await (const message of messages) {
+    if (delayMs !== "0") await sleep(Number(delayMs));
+    yield message;
+  }
+}
+
+/** Resolves with "complete", "wrong", or an error's code. */
+async function echoOutcome({ count, bytes, idleMs, metadata }, onFirstEcho) {
+  async function* messages() {
+    for (let i = 0; i < count; i++) {
+      yield Buffer.alloc(bytes, i);
+      if (i === 0) await sleep(idleMs);
+    }
+  }
+  let echoes = 0;
+  try {
+    for await (const echo of cluster.streamToLeader(messages(), { metadata })) {
+      if (echo.length !== bytes || echo.at(-1) !== echoes % 256) return "wrong";
+      if (++echoes === 1) onFirstEcho();
+    }
+  } catch (error) {
+    return fieldsOf(error).code;
+  }
+  return echoes === count ? "complete" : "wrong";
+}
+
 async function onStream(messages, { metadata }) {
   if (metadata.echo) return messages;
+  if (metadata.pauseMs) return slowEcho(messages, metadata);
   const slowDown = async (count) => {
     if (count === 1) {
       print("began");
@@ -92,6 +121,12 @@ const METHODS = {
     });
     if (readsLast) await sent;
     return await digestOf(replies);
+  },
+  async Streams(command) {
+    let started = 0;
+    const onFirstEcho = () => ++started === command.streams && print("started");
+    const all = Array.from({ length: command.streams }, () => echoOutcome(command, onFirstEcho));
+    return { outcomes: await Promise.all(all) };
   },
   StreamBroadcast: ({ count }) => digestOf(dataOf(cluster.streamBroadcast(items(count)))),
   Broadcast: async () => digestOf(dataOf(await cluster.broadcast(""), cluster.broadcastStream(""))),

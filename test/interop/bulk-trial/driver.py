@@ -7,7 +7,8 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import hedgerow
@@ -51,9 +52,18 @@ def data_of(replies: Iterable[hedgerow.Reply]) -> Iterator[bytes]:
         yield reply.data
 
 
+def slow_echo(messages: Iterator[bytes], metadata: Mapping[str, str]) -> Iterator[bytes]:
+    time.sleep(int(metadata["pauseMs"]) / 1000)
+    for message in messages:
+        time.sleep(int(metadata["delayMs"]) / 1000)
+        yield message
+
+
 def on_stream(messages: Iterator[bytes], context: hedgerow.LeaderStreamContext) -> Iterator[bytes] | None:
     if "echo" in context.metadata:
         return messages
+    if "pauseMs" in context.metadata:
+        return slow_echo(messages, context.metadata)
 
     def slow_down(count: int) -> None:
         if count == 1:
@@ -119,6 +129,11 @@ class Driver:
                 self.store.close()
             case "Stream":
                 return self._stream(command)
+            case "Streams":
+                started = itertools.count(1)
+                with ThreadPoolExecutor(command["streams"]) as pool:
+                    echoes = [pool.submit(self._echo_outcome, command, started) for _ in range(command["streams"])]
+                return {"outcomes": [each.result() for each in echoes]}
             case "StreamBroadcast":
                 return digest_of(data_of(self.cluster.stream_broadcast(items(command["count"]))))
             case "Broadcast":
@@ -139,6 +154,25 @@ class Driver:
                 sys.stdin.readline()
 
         return digest_of(self.store.reader(), pause)
+
+    def _echo_outcome(self, command: Fields, started: Iterator[int]) -> str:
+        def messages() -> Iterator[bytes]:
+            for i in range(command["count"]):
+                yield bytes([i % 256]) * command["bytes"]
+                if i == 0:
+                    time.sleep(command["idleMs"] / 1000)
+
+        echoes = 0
+        try:
+            for echo in self.cluster.stream_to_leader(messages(), metadata=command["metadata"]):
+                if len(echo) != command["bytes"] or echo[-1] != echoes % 256:
+                    return "wrong"
+                echoes += 1
+                if echoes == 1 and next(started) == command["streams"]:
+                    emit("started")
+        except hedgerow.HedgerowError as error:
+            return error.code
+        return "complete" if echoes == command["count"] else "wrong"
 
     def _stream(self, command: Fields) -> Fields:
         sent = threading.Event()

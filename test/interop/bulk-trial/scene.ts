@@ -36,16 +36,24 @@ export async function startBalancer(nodes: readonly Node[]): Promise<Balancer> {
   return balancer;
 }
 
-export async function startHandler(language: Language, node: Node): Promise<BulkDriver> {
-  const handler = await BulkDriver.start(language, node.url);
+export async function startHandler(
+  language: Language,
+  node: Node,
+  command?: readonly string[],
+): Promise<BulkDriver> {
+  const handler = await BulkDriver.start(language, node.url, command);
   await handler.call("Attach");
   return handler;
 }
 
 /** Attaches a handler, and waits until it leads. Returns it with its node, and the other nodes. */
-export async function startLeadingHandler(language: Language, cluster: Cluster) {
+export async function startLeadingHandler(
+  language: Language,
+  cluster: Cluster,
+  command?: readonly string[],
+) {
   const [leader, ...followers] = await cluster.leaderAndFollowers();
-  const handler = await startHandler(language, leader);
+  const handler = await startHandler(language, leader, command);
   await until("the handler leads", async () => (await leader.call("Send", {})).ok);
   return { handler, leader, followers };
 }

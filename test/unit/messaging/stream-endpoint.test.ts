@@ -26,7 +26,7 @@ function setUp(source?: AsyncIterator<ReadMessage>, containerBytes = Infinity) {
   const clock = new ManualClock();
   const memory = new ClientMemory(clock, silentLogger, { containerBytes, spillBytes: 0 });
   const start = (written: Replies) => source ?? written;
-  const options = { clock, memory, maxMessageBytes: 4 * MIB, start, endsWithReads: false };
+  const options = { clock, memory, maxMessageBytes: 4 * MIB, start, role: "handler" } as const;
   const endpoint = new StreamEndpoint(options);
   return {
     endpoint,
@@ -34,6 +34,9 @@ function setUp(source?: AsyncIterator<ReadMessage>, containerBytes = Infinity) {
     async write(number: number, messages: readonly (string | Uint8Array)[], end = false) {
       const request = { sequence: BigInt(number), messages: batchOf(messages), end };
       return await endpoint.write(create(WriteStreamRequestSchema, request), CALL);
+    },
+    async offer(offeredBytes: number) {
+      return await endpoint.read(create(ReadStreamRequestSchema, { offeredBytes }), CALL);
     },
     async read(number: number, call = CALL) {
       const request = create(ReadStreamRequestSchema, { sequence: BigInt(number) });
@@ -106,7 +109,7 @@ test("retried, hedged and late calls deliver each message once and in order", as
   expect(received).toEqual(sent);
   endpoint.cut(STOPPED);
   expect(await Promise.all(twins)).toContain("conflict");
-  expect(memory.used.streams).toBe(0);
+  expect([memory.used.streams, memory.used.bulk]).toEqual([0, 0]);
 });
 
 test("a lone message waits for no timer, and hedged reads that time out share one empty response", async () => {
@@ -135,8 +138,8 @@ test("without a reader the endpoint holds a few batches, and responses have 1 Mi
   for (const number of [1, 2]) await write(number, batch);
   const blocked = write(3, [new Uint8Array(4 * MIB)]);
   await pass(2_000);
-  expect(await blocked).toEqual({});
-  expect(memory.used.streams).toBeWithin(2 * MAX_BATCH_BYTES - 50_000, 3 * MAX_BATCH_BYTES);
+  expect(await blocked).toEqual({ full: true });
+  expect(memory.used.bulk).toBeWithin(2 * MAX_BATCH_BYTES - 100_000, 3 * MAX_BATCH_BYTES);
 
   const retried = write(3, [new Uint8Array(4 * MIB)]);
   const counts: number[] = [];
@@ -148,19 +151,54 @@ test("without a reader the endpoint holds a few batches, and responses have 1 Mi
   expect(counts).toEqual([1_044, 956, 1]);
 });
 
-test("a node that is short of memory refuses large batches, gathers little, and still passes small ones", async () => {
-  const { write, read, pass, memory } = setUp(undefined, 1);
-  await write(1, Array(100).fill(new Uint8Array(1_000)));
-  memory.take("watches", memory.limit);
+test("in a full pool a batch of small messages passes in pieces, each once, and only to a waiting reader", async () => {
+  const { endpoint, write, pass, memory } = setUp(mailboxOf(), 1);
+  const pool = memory.handlers.outgoing;
+  pool.streams += 1_000;
+  pool.change(memory.limit);
+  const batch = Array.from({ length: 100 }, (_, i) => `${i}`.padEnd(1_000));
+  const unread = write(1, batch, true);
+  await pass(2_000);
+  expect(await unread).toEqual({ full: true });
+  expect(memory.used.bulk).toBe(memory.limit);
+
+  const received = Array.fromAsync(endpoint.written, (data) => Buffer.from(data).toString());
+  let attempts = 1;
+  while ((await write(1, batch, true)).accepted !== true) attempts++;
+  expect(await received).toEqual(batch);
+  expect(attempts).toBe(7);
+});
+
+test("in a full pool a large message waits without its data, and a reservation that is not used expires", async () => {
+  const { endpoint, write, offer, pass, memory } = setUp(mailboxOf(), 1);
+  const pool = memory.handlers.outgoing;
+  pool.change(memory.limit);
+  const received = endpoint.written.next();
+  const early = offer(2 * MIB);
+  await pass(2_000);
+  expect(await early).toEqual({ full: true });
+
+  const offered = offer(2 * MIB);
+  pool.change(-memory.limit);
   await pass();
-  expect(textsOf(await read(1)).length).toBeLessThan(10);
-  for (let number = 2, count = 1; count > 0; number++) {
-    const reading = read(number);
-    await pass(2_000);
-    count = textsOf(await reading).length;
-  }
-  expect(await codeOf(write(2, [new Uint8Array(10_000)]))).toBe("overloaded");
-  expect(await write(2, ["small"])).toEqual({ accepted: true });
+  expect([await offered, memory.used.bulk]).toEqual([{}, 2 * MIB]);
+  await pass(4_000);
+  expect(memory.used.bulk).toBe(0);
+  expect(await write(1, [new Uint8Array(2 * MIB)])).toMatchObject({ accepted: true });
+  expect((await received).value).toHaveLength(2 * MIB);
+});
+
+test("a receipt frees a response before the next read", async () => {
+  const { endpoint, read, pass, memory } = setUp(mailboxOf(new Uint8Array(MIB)), 1);
+  await read(0);
+  await pass();
+  expect(await read(1)).toMatchObject({ wantsReceipt: true });
+  const confirm = (received: bigint) =>
+    endpoint.read(create(ReadStreamRequestSchema, { received }), CALL);
+  await confirm(2n);
+  expect(memory.used.bulk).toBeGreaterThan(MIB);
+  await confirm(1n);
+  expect(memory.used.bulk).toBe(0);
 });
 
 test("a failure follows the messages, and each member's replies and failure form one part", async () => {
@@ -190,7 +228,7 @@ test("a cut fails waiting and later calls, even after the source's end, and leav
     expect(await read(1)).toMatchObject({ parts: [], end: true, failure: { code: "stopped" } });
     expect(await codeOf(endpoint.written.next())).toBe("stopped");
     await pass();
-    expect([source.size, memory.used.streams]).toEqual([0, 0]);
+    expect([source.size, memory.used.streams, memory.used.bulk]).toEqual([0, 0, 0]);
   }
 });
 

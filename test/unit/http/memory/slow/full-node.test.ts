@@ -1,14 +1,6 @@
 import { heapStats } from "bun:jsc";
-import { expect, spyOn, test } from "bun:test";
-import { join } from "node:path";
-import { Hedgerow } from "../../../../../src/hedgerow.ts";
-import { createClientApi } from "../../../../../src/http/api/client-api.ts";
-import { memoryNetwork } from "../../../../../src/peers/memory-network.ts";
+import { expect, test } from "bun:test";
 import { envelope } from "../../../../../src/rpc/envelopes.ts";
-import type { Clock } from "../../../../../src/runtime/runtime.ts";
-import { systemClock } from "../../../../../src/runtime/system.ts";
-import { atEnd } from "../../../../kit/at-end.ts";
-import { testFolder } from "../../../../kit/cli/process-kit.ts";
 import {
   feedOf,
   keysOf,
@@ -18,43 +10,9 @@ import {
 } from "../../../../kit/http/memory-loads.ts";
 import { StallingClient } from "../../../../kit/http/stalling-client.ts";
 import { ManualClock } from "../../../../kit/manual-clock.ts";
-import { RecordingLogger } from "../../../../kit/rpc/nodes.ts";
-import { STALL_PROOF } from "../../../../kit/started.ts";
 import { failureOf, until } from "../../../../kit/wait.ts";
-import { ClientListeners, PROTOCOLS } from "../../client-listeners.ts";
-
-const MIB = 2 ** 20;
-const REFUSAL = "16 MiB of its container's memory limit of 160 MiB: raise that limit";
-
-/** A node that takes its container's limit for 160 MiB. */
-async function startSmallNode(clock: Clock = systemClock()) {
-  using _limit = spyOn(process, "constrainedMemory").mockReturnValue(160 * MIB);
-  const logger = new RecordingLogger();
-  const store = `sqlite:${join(await testFolder(), "hedgerow.db")}`;
-  const options = { store, logger, network: memoryNetwork(), spillMemory: 32 * MIB };
-  const node = await Hedgerow.start({ ...STALL_PROOF, ...options, address: "a:1" });
-  atEnd(() => node.stop());
-  await until("the node leads", () => node.isLeader);
-  const api = createClientApi(node, clock, undefined, node.core);
-  const listeners = await ClientListeners.open(node, { api });
-  atEnd(() => listeners[Symbol.asyncDispose]());
-  const clients = new DisposableStack();
-  atEnd(() => clients.dispose());
-  const memory = node.core.clientMemory;
-  return {
-    node,
-    logger,
-    listeners,
-    memory,
-    connect: (): StallingClient => clients.use(new StallingClient(listeners.http.url)),
-    async leaveAndExpectNoBytes(): Promise<void> {
-      clients.dispose();
-      await until("all bytes are released", () =>
-        Object.values(memory.used).every((bytes) => bytes === 0),
-      );
-    },
-  };
-}
+import { PROTOCOLS } from "../../client-listeners.ts";
+import { MIB, REFUSAL, startSmallNode } from "./small-node.ts";
 
 test("watches beyond the budget are refused with the limit, one warning and a metric, and calls go on", async () => {
   const { connect, logger, listeners, leaveAndExpectNoBytes } = await startSmallNode();
@@ -77,8 +35,9 @@ test.each([...PROTOCOLS])(
     const permit = { name: "permits", limit: 1, owner: "me" };
     const { token } = await client.acquireLock(lock);
     await client.acquireSemaphore(permit);
-    const headers = { "content-length": `${2 * MIB}`, "connect-timeout-ms": "100000" };
-    for (let i = 0; i < 3; i++) connect().request("Put", headers).write("{");
+    const headers = { "content-length": "60000", "connect-timeout-ms": "100000" };
+    const unfinished = connect();
+    for (let i = 0; i < 90; i++) unfinished.request("Put", headers).write("{");
     await until("the budget is used up", () => !memory.hasCapacity("requests"));
     const put = { key: "k", value: "x".repeat(MIB) };
     const newWork = [

@@ -1,0 +1,31 @@
+import { type BulkPool, SMALL_TRANSFER_BYTES } from "../../concurrency/bulk-pool.ts";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import type { BodyMeter } from "../../rpc/read-body.ts";
+
+/** A batch is held as it came, and once more by its stream, its store or a link. */
+const COPIES = 2;
+
+/** Counts a request of WriteStream or SpillAppend in the pool of batches. A small one is never refused. */
+export class BatchMeter implements BodyMeter {
+  readonly #pool: BulkPool;
+  #bytes = 0;
+  #isReleased = false;
+
+  constructor(private readonly memory: ClientMemory) {
+    this.#pool = memory.batches;
+  }
+
+  countBody(length: number): void {
+    if (this.#isReleased || length <= SMALL_TRANSFER_BYTES || COPIES * length <= this.#bytes)
+      return;
+    if (this.#bytes === 0 && !this.#pool.isBelowLimit) throw this.memory.bulkRefusalError();
+    this.#pool.change(COPIES * length - this.#bytes);
+    this.#bytes = COPIES * length;
+  }
+
+  release(): void {
+    this.#isReleased = true;
+    if (this.#bytes > 0) this.#pool.change(-this.#bytes);
+    this.#bytes = 0;
+  }
+}

@@ -1,0 +1,94 @@
+// Bulk work at a node with a budget of 16 MiB. The raw streams behave like clients of 0.7.0.
+import { expect, test } from "bun:test";
+import type { StreamHandler } from "../../../../../src/api/messages.ts";
+import { keysOf, watchIdleKeys } from "../../../../kit/http/memory-loads.ts";
+import { RawStream } from "../../../../kit/http/raw-stream.ts";
+import { failureOf, until } from "../../../../kit/wait.ts";
+import { MIB, REFUSAL, startSmallNode } from "./small-node.ts";
+
+/** Its handler replies with each message's start, or with `echo` all of it. With `paused` it first waits for `resume`. */
+async function startStreamNode() {
+  const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
+  const onStream: StreamHandler = async function* (messages, { metadata }) {
+    if (metadata.paused) await resumed;
+    for await (const message of messages) yield metadata.echo ? message : message.subarray(0, 8);
+  };
+  const small = await startSmallNode(undefined, onStream);
+  const api = small.listeners.client("Connect");
+  return {
+    ...small,
+    api,
+    resume,
+    /** Resolves with the replies, without their padding. */
+    async transfer(batches: readonly string[][], metadata: Record<string, string> = {}) {
+      const stream = await RawStream.open(api, { metadata });
+      const write = async (): Promise<void> => {
+        for (const batch of batches) await stream.write(batch);
+        await stream.write([], true);
+      };
+      const [replies] = await Promise.all([stream.readAll(), write()]);
+      await stream.close();
+      return replies.map((reply) => reply.trimEnd());
+    },
+    async expectOtherWorkPasses(): Promise<void> {
+      await api.acquireLock({ name: crypto.randomUUID(), wait: { seconds: 60n } });
+      await api.put({ key: "k", value: "v" });
+      expect(await watchIdleKeys(small.connect(), keysOf("idle/", 500))).toEqual({ opened: 500 });
+    },
+  };
+}
+
+const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`);
+
+test("stalled streams of large messages stop neither other work nor a running stream, and none is cut", async () => {
+  const { transfer, resume, memory, expectOtherWorkPasses, leaveAndExpectNoBytes } =
+    await startStreamNode();
+  const batches = numbers(2).map((each) => [each.padEnd(MIB / 2)]);
+  const stalled = numbers(12).map(() => transfer(batches, { paused: "yes" }));
+  await until("the streams have filled their share", () => !memory.senders.outgoing.isAmple);
+  await expectOtherWorkPasses();
+  expect(await transfer([["0".padEnd(MIB)]])).toEqual(["0", "end"]);
+  expect(memory.used.bulk).toBeLessThan(memory.limit / 2);
+  resume();
+  for (const replies of await Promise.all(stalled)) expect(replies).toEqual([...numbers(2), "end"]);
+  await leaveAndExpectNoBytes();
+});
+
+test("echo streams with more data than their share all complete", async () => {
+  const { transfer, leaveAndExpectNoBytes } = await startStreamNode();
+  const batch = numbers(50).map((each) => each.padEnd(10_000));
+  const all = await Promise.all(numbers(12).map(() => transfer([batch], { echo: "yes" })));
+  for (const replies of all) expect(replies).toEqual([...numbers(50), "end"]);
+  await leaveAndExpectNoBytes();
+});
+
+test("streams beyond their share are refused when they open, and other work passes", async () => {
+  const { api, expectOtherWorkPasses } = await startStreamNode();
+  const opening = async (): Promise<never> => {
+    for (;;) await api.openStream({});
+  };
+  expect(`${await failureOf(opening())}`).toContain(REFUSAL);
+  await expectOtherWorkPasses();
+});
+
+test.each(["Put", "SpillAppend", "WriteStream"])(
+  "large requests of %s beyond their share are refused, and other work passes",
+  async (method) => {
+    const { connect, memory, expectOtherWorkPasses, leaveAndExpectNoBytes } =
+      await startStreamNode();
+    const headers = { "content-length": `${MIB}`, "connect-timeout-ms": "100000" };
+    for (let i = 0; i < 8; i++) connect().request(method, headers).write("{");
+    await until("a request is refused", () => memory.refusals > 0);
+    await expectOtherWorkPasses();
+    await leaveAndExpectNoBytes();
+  },
+);
+
+test("a batch that the node drops on arrival is no error, and passes when it is sent again", async () => {
+  const { transfer, memory } = await startStreamNode();
+  memory.batches.change(memory.limit);
+  const replies = transfer([["0".padEnd(MIB)]]);
+  await until("the batch is dropped", () => memory.refusals > 0);
+  memory.batches.change(-memory.limit);
+  expect(await replies).toEqual(["0", "end"]);
+});

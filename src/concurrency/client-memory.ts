@@ -62,7 +62,7 @@ export interface MemoryWaiter {
 export class ClientMemory {
   /** Infinity without a container's limit. */
   readonly limit: number;
-  /** `bulk`: the pools. No other use is refused for it. */
+  /** `bulk`: the data of streams and spill batches. No other use is refused for it. */
   readonly used: Record<MemoryUse | "bulk", number> = {
     watches: 0,
     streams: 0,
@@ -163,6 +163,11 @@ export class ClientMemory {
     else this.take(use, bytes);
   }
 
+  /** Counts bulk data that no pool limits. Negative bytes release it. */
+  countBulk(bytes: number): void {
+    this.used.bulk += bytes;
+  }
+
   /** Waiters are called once, in FIFO order, and before other work can take the released bytes. */
   addWaiter(waiter: MemoryWaiter): void {
     this.#waiters.add(waiter);
@@ -204,7 +209,7 @@ export class ClientMemory {
     return new BulkPool({
       clock: this.clock,
       limit: this.limit * share,
-      onChange: (bytes) => (this.used.bulk += bytes),
+      onChange: (bytes) => this.countBulk(bytes),
       onWait: () => this.#warn(),
     });
   }

@@ -114,6 +114,8 @@ export class SpillCalls {
     // The client listener has admitted and counted the request of a call that was not forwarded.
     const isForwarded = headers === undefined;
     if (isForwarded && !memory.hasCapacity("requests")) throw memory.refusalError();
+    if (isForwarded && bytes > 0 && !memory.hasCapacityForLargeRequest())
+      throw memory.bulkRefusalError();
     const countedBytes = isForwarded ? bytes : 0;
     using operation = new Operation(clock, what, { signal }, timeoutMs);
     const leaveGate = this.#gate.enter({ calls: 1, bytes });

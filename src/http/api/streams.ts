@@ -11,6 +11,7 @@ import type {
   StreamToLeaderResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../api/node.ts";
+import { asInputOfClient } from "../../messaging/streams.ts";
 import { thenNow } from "../../runtime/ready-value.ts";
 
 export function streamToLeader(
@@ -20,7 +21,10 @@ export function streamToLeader(
 ): AsyncIterable<MessageInitShape<typeof StreamToLeaderResponseSchema>> {
   const begin = async () => {
     const { open, messages } = await opened<StreamToLeaderOpen>(requests);
-    return node.streamToLeader(messages, { metadata: open?.metadata, ...callOf(context) });
+    return node.streamToLeader(asInputOfClient(messages), {
+      metadata: open?.metadata,
+      ...callOf(context),
+    });
   };
   return new WireReplies(begin, (data) => ({ data }), context);
 }
@@ -33,7 +37,7 @@ export function streamBroadcast(
   const begin = async () => {
     const { open, messages } = await opened<StreamBroadcastOpen>(requests);
     const only = open?.onlySendTo ?? [];
-    return node.streamBroadcast(messages, {
+    return node.streamBroadcast(asInputOfClient(messages), {
       metadata: open?.metadata,
       skipSelf: open?.skipSelf,
       ...(only.length > 0 && { onlySendTo: only }),

@@ -52,6 +52,12 @@ const WITH_BATCH: ReadonlySet<string> = new Set(
   [methods.writeStream, methods.spillAppend].map(pathOf),
 );
 
+const BULK_STREAMS: ReadonlySet<string> = new Set(
+  [methods.streamToLeader, methods.streamBroadcast, methods.spillRead, methods.spillWrite].map(
+    pathOf,
+  ),
+);
+
 const RESUMABLE: ReadonlySet<DescMethod> = new Set([
   methods.watchFeed,
   methods.watchLog,
@@ -69,25 +75,34 @@ export function callMeters(memory: ClientMemory, clock: Clock): CallMeters | und
   const blocked = new BlockedStreams(memory, clock);
   return (path) => {
     if (ALWAYS_ADMITTED.has(path) || isOpen(path)) return undefined;
-    return new CallMeter(memory, blocked, WITH_BATCH.has(path) ? new BatchMeter(memory) : null);
+    return new CallMeter(memory, blocked, path);
   };
 }
 
 /** Counts the memory of one call or stream, until `release`. */
 export class CallMeter implements BodyMeter {
-  #state: "call" | "stream" | "released" = "call";
+  #state: "call" | "stream" | "bulk stream" | "released" = "call";
   #requestBytes = 0;
+  /** Counts the request in this meter's place. */
+  readonly #batch: BatchMeter | null;
+  /** For an open stream of messages or records. */
+  #bulk: { requestBytes: number; readonly leave: () => void } | null = null;
 
   constructor(
     private readonly memory: ClientMemory,
     private readonly blocked: BlockedStreams,
-    /** Counts the request in this meter's place. */
-    private readonly batch: BatchMeter | null,
-  ) {}
+    private readonly path: string,
+  ) {
+    this.#batch = WITH_BATCH.has(path) ? new BatchMeter(memory) : null;
+  }
 
   /** An open stream is not refused, since its earlier messages have had their effect. */
   countBody(length: number): void {
-    if (this.batch !== null) return this.batch.countBody(length);
+    if (this.#batch !== null) return this.#batch.countBody(length);
+    if (this.#bulk !== null) {
+      this.memory.countBulk(COPIES * length - this.#bulk.requestBytes);
+      this.#bulk.requestBytes = COPIES * length;
+    }
     if (this.#state === "stream") this.#setRequestBytes(COPIES * length);
     const bytes = CALL_BYTES + COPIES * length;
     if (this.#state !== "call" || bytes <= this.#requestBytes) return;
@@ -102,6 +117,11 @@ export class CallMeter implements BodyMeter {
   openStream(): void {
     if (this.#state !== "call") return;
     this.#setRequestBytes(0);
+    if (BULK_STREAMS.has(this.path)) {
+      this.#bulk = { requestBytes: 0, leave: this.memory.openStream(this.memory.senders) };
+      this.#state = "bulk stream";
+      return;
+    }
     if (!this.memory.hasCapacity("streams")) throw this.memory.refusalError();
     this.memory.take("streams", STREAM_BYTES);
     this.#state = "stream";
@@ -119,13 +139,23 @@ export class CallMeter implements BodyMeter {
     length: number,
     stream: ResumableStream,
   ): void {
+    if (this.#bulk !== null) {
+      const { incoming } = this.memory.senders;
+      const release = (): void => incoming.change(-length);
+      incoming.change(length);
+      sent.then(release, release);
+      return;
+    }
     this.blocked.add(sent, length, RESUMABLE.has(method) ? stream : null);
   }
 
   release(): void {
     if (this.#state === "stream") this.memory.release("streams", STREAM_BYTES);
     this.#state = "released";
-    this.batch?.release();
+    this.#batch?.release();
+    this.memory.countBulk(-(this.#bulk?.requestBytes ?? 0));
+    this.#bulk?.leave();
+    this.#bulk = null;
     this.#setRequestBytes(0);
   }
 

@@ -126,6 +126,28 @@ test("a stream fails after 10 s without a call in progress, and an unused one st
   expect(node.core.clientMemory.used.streams).toBe(0);
 });
 
+test("one call at any node keeps idle streams alive, and returns those that have messages or are gone", async () => {
+  const clock = new TurningClock();
+  const cluster = await echoCluster();
+  const [{ api }, other] = [await cluster.start({ clock }), await cluster.start()];
+  const [quiet, busy] = [await RawStream.open(api), await RawStream.open(api)];
+  const streams = [quiet.id, busy.id];
+  for (let polls = 0; polls < 6; polls++) {
+    const poll = other.api.awaitStreams({ streams });
+    await clock.untilPolls(1);
+    clock.pass(2_000);
+    expect((await poll).ready).toEqual([]);
+  }
+  const poll = other.api.awaitStreams({ streams });
+  await busy.write(["a"]);
+  expect((await poll).ready).toEqual([busy.id]);
+  expect(textsOf(await busy.read())).toEqual(["a"]);
+  await quiet.close();
+  expect((await api.awaitStreams({ streams })).ready).toEqual([quiet.id]);
+  for (const wrong of [[], [busy.id, "x@other:1"]])
+    expect(await outcomeOf(api.awaitStreams({ streams: wrong }))).toStartWith("invalid_argument");
+});
+
 test("open streams count against maxStreams, and their waiting calls keep out no other call", async () => {
   const clock = new TurningClock();
   const cluster = await echoCluster();

@@ -1,6 +1,7 @@
 // Bulk work at a node with a budget of 16 MiB. The raw streams behave like clients of 0.7.0.
 import { expect, test } from "bun:test";
 import type { StreamHandler } from "../../../../../src/api/messages.ts";
+import { envelope } from "../../../../../src/rpc/envelopes.ts";
 import { keysOf, watchIdleKeys } from "../../../../kit/http/memory-loads.ts";
 import { RawStream } from "../../../../kit/http/raw-stream.ts";
 import { failureOf, until } from "../../../../kit/wait.ts";
@@ -83,6 +84,18 @@ test.each(["Put", "SpillAppend", "WriteStream"])(
     await leaveAndExpectNoBytes();
   },
 );
+
+test("unread streams of StreamToLeader count as bulk work, and other work passes", async () => {
+  const { connect, memory, expectOtherWorkPasses, leaveAndExpectNoBytes } = await startStreamNode();
+  const messages = [{ open: { metadata: { echo: "yes" } } }, { data: btoa("x".repeat(MIB / 2)) }];
+  const body = Buffer.concat(messages.map((each) => envelope(Buffer.from(JSON.stringify(each)))));
+  const type = { "content-type": "application/connect+json" };
+  for (let i = 0; i < 4; i++) connect().request("StreamToLeader", type).write(body);
+  await until("replies wait for their clients", () => !memory.senders.incoming.isAmple);
+  expect(memory.used).toMatchObject({ responses: 0 });
+  await expectOtherWorkPasses();
+  await leaveAndExpectNoBytes();
+});
 
 test("a batch that the node drops on arrival is no error, and passes when it is sent again", async () => {
   const { transfer, memory } = await startStreamNode();

@@ -39,6 +39,7 @@ export interface UserHandlersOptions {
  */
 export class UserHandlers {
   readonly #warned = new Set<HandlerName>();
+  #hasWarnedOfStream = false;
   #announcedBits = 0;
   #spreading: Promise<unknown> | null = null;
 
@@ -83,6 +84,7 @@ export class UserHandlers {
     if (handler === undefined || !this.options.demoHandlers.includes(name)) return handler;
     return (...args) => {
       this.#checkNoMemberHas(name);
+      if (name === "onStream" || name === "onStreamBroadcast") this.#warnOfStream(name);
       return handler(...args);
     };
   }
@@ -100,6 +102,15 @@ export class UserHandlers {
     const problem =
       "this node gives a built-in reply to messages that a program with the library also handles";
     logger.warn(`${problem}: start it with --passive, or stop it`, { handler: name });
+  }
+
+  /** The demo's reply to a message says what it is. A stream's sender may read no reply, and sees a normal end. */
+  #warnOfStream(name: HandlerName): void {
+    if (this.#hasWarnedOfStream) return;
+    this.#hasWarnedOfStream = true;
+    const problem = "the built-in demo has taken a stream, and discards its messages";
+    const fix = `start the node with --attach, and attach a service with ${name} before you send`;
+    this.options.logger.warn(`${problem}: ${fix}`, { handler: name });
   }
 
   #anyMemberHas(owner: HandlerOwner, name: HandlerName): boolean {

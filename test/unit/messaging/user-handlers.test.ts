@@ -45,6 +45,8 @@ test.each([
 
     expect(warnings.filter((each) => each.includes("built-in reply"))).toHaveLength(warningCount);
 
+    expect(warnings.filter((each) => each.includes("discards its messages"))).toHaveLength(1);
+
     story.cluster.stop(member);
     story.pass(2_000);
     expect(codes()).toEqual(["ok", "ok"]);

@@ -18,6 +18,8 @@ interface BroadcastStream {
   readonly input: PeerStreamInput;
   /** Counts the replies that wait for the reader. */
   readonly pool?: BulkPool | undefined;
+  /** Called when the input yields a message after all streams have ended. */
+  readonly onLateMessage?: (() => void) | undefined;
   readonly targets: readonly Address[];
   open(to: Address, input: PeerStreamInput, call: StreamCallOptions): Promise<Replies>;
   /** Called once, when all streams have ended. */
@@ -37,6 +39,7 @@ export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply
     input,
     branches: targets.length,
     stallMs: STALL_MS,
+    onLateMessage: stream.onLateMessage,
     onStalled: (index) => members[index]?.abort(stalledError("the member")),
   });
   const { signal } = lifetime;

@@ -25,6 +25,8 @@ interface FanOutOptions {
   readonly stallMs: number;
   /** Called when a branch was ended for that reason. */
   readonly onStalled: (branch: number) => void;
+  /** Called when the input yields a message after all readers have left. */
+  readonly onLateMessage?: (() => void) | undefined;
 }
 
 /** Splits one input among several readers. Each gets all messages, and the slowest sets the pace. */
@@ -63,7 +65,7 @@ export class FanOut {
 
   #add(source: InputIterator, message: Message): void {
     this.#reading = false;
-    if (this.#source === null) return; // all readers have left
+    if (this.#source === null) return this.options.onLateMessage?.();
     try {
       const copy = copyOf(message);
       for (const branch of this.branches) branch.add(copy);

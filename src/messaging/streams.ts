@@ -15,6 +15,7 @@ import {
   type StreamRoute,
   serveStream,
 } from "../rpc/port.ts";
+import { warnOfLateMessage } from "../portable/late-message.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import { DEFAULT_STREAM_LIMITS } from "../peers/link/limits.ts";
 import type { Link } from "../peers/link/link.ts";
@@ -110,6 +111,7 @@ export class Streams {
       handler: onStreamBroadcast,
     });
     const pools = options.memory?.handlers;
+    const onLateMessage = () => warnOfLateMessage(logger, "the handler's stream");
     this.streamRoutes = [
       serveStream(
         LEADER_STREAM,
@@ -121,11 +123,12 @@ export class Streams {
           const run = () => leader.run(opening, messages, stream);
           return options.beforeStream?.(stream.signal, opening.acceptWithinMs)?.then(run) ?? run();
         },
-        { check: () => this.#checkLeads(), failure: handlerFailedError, pools },
+        { check: () => this.#checkLeads(), failure: handlerFailedError, pools, onLateMessage },
       ),
       serveStream(BROADCAST_STREAM, (...stream) => member.run(...stream), {
         failure: handlerFailedError,
         pools,
+        onLateMessage,
       }),
     ];
   }
@@ -167,6 +170,7 @@ export class Streams {
     const pools = this.#poolsOf(input);
     return broadcastStream({
       pool: pools?.incoming,
+      onLateMessage: () => this.#onLateMessage(lifetime.what, input),
       lifetime,
       clock,
       input,
@@ -240,6 +244,7 @@ export class Streams {
         timeoutMs,
         signal: end.signal,
         pools: this.#poolsOf(input),
+        onLateMessage: () => this.#onLateMessage(lifetime.what, input),
         onEnd: (error) => {
           detach();
           lifetime[Symbol.dispose]();
@@ -267,6 +272,11 @@ export class Streams {
         : peers.stream(to, kind, opening, input, call);
     // The stream outlives its opening, so the stream belongs to the surrounding span.
     return traceWithin(`open ${kind.name} stream`, inCurrentTrace(open));
+  }
+
+  /** A client learns of its stream's end by itself. */
+  #onLateMessage(what: string, input: StreamInput): void {
+    if (!inputsOfClients.has(input)) warnOfLateMessage(this.options.logger, what);
   }
 
   #poolsOf(input: StreamInput): StreamPools | undefined {

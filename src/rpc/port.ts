@@ -124,6 +124,8 @@ export interface StreamCallOptions extends CallOptions {
    * later. Called before each pause. Default: no pause.
    */
   readonly allowedPauseMs?: (() => number) | undefined;
+  /** Called when the input yields a message after the stream's end, which drops it. */
+  readonly onLateMessage?: (() => void) | undefined;
   /** Limits the memory of this end. Default: only the link's limits. */
   readonly pools?: StreamPools | undefined;
 }
@@ -175,6 +177,8 @@ export interface StreamRules {
   readonly check?: () => void;
   /** Converts an error of the replies for the other side. Default: HedgerowErrors stay, others become `internal`. */
   readonly failure?: (error: unknown) => HedgerowError;
+  /** Called when the replies yield a message after the stream's end, which drops it. */
+  readonly onLateMessage?: (() => void) | undefined;
   /** Limits the memory of this end. Default: only the link's limits. */
   readonly pools?: StreamPools | undefined;
 }

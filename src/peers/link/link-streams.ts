@@ -106,6 +106,7 @@ export class LinkStreams implements StreamTransport {
       onEnd,
       allowedPauseMs,
       pools,
+      onLateMessage,
     }: StreamCallOptions = {},
   ): Promise<Received> {
     const { peer, clock } = this.options;
@@ -113,7 +114,11 @@ export class LinkStreams implements StreamTransport {
     if (signal?.aborted) return Promise.reject(canceledError(what, signal));
     if (this.link.endError !== null) return Promise.reject(this.link.endError);
     if (!this.#allows(kind)) return Promise.reject(tooManyStreamsError(kind.name, this.limits));
-    const stream = new MultiplexedStream(++this.#lastId, "client", this, { ...kind, pools });
+    const stream = new MultiplexedStream(++this.#lastId, "client", this, {
+      ...kind,
+      pools,
+      onLateMessage,
+    });
     this.#streams.set(stream.id, stream);
     this.#count(kind, stream.id);
     this.#traffic.opened++;

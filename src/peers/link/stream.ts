@@ -271,6 +271,7 @@ export class MultiplexedStream implements ServedStream {
         isAsked = true;
         const { done, value } = await source.next();
         isAsked = false;
+        if (this.#over && done !== true) this.rules.onLateMessage?.();
         if (this.#over) return;
         if (done) break;
         const data = this.#bytesOf(value);

@@ -1,9 +1,10 @@
 import { afterEach, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import type { BroadcastReply } from "../../../src/api/messages.ts";
+import type { BroadcastReply, StreamHandler } from "../../../src/api/messages.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
 import { Link } from "../../../src/peers/link/link.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Reader, type Served, streamStory, ticking } from "./stream-kit.ts";
-import type { Story } from "./world.ts";
+import { Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
@@ -32,6 +33,32 @@ test("a stream to the leader carries messages both ways and its metadata, and en
     expect(context.signal.aborted).toBe(true);
   }
 });
+
+test.each(["toLeader", "toAll"] as const)(
+  "%s reports a message that its input yields after the stream's end",
+  (method) => {
+    const warnings: string[] = [];
+    const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+    const first: StreamHandler = async function* (messages) {
+      for await (const message of messages) return yield message;
+    };
+    story = new Story({
+      nodes: 1,
+      configure: () => ({ logger, onStream: first, onStreamBroadcast: first }),
+    });
+    const late = Promise.withResolvers<string>();
+    async function* input() {
+      yield "first";
+      yield await late.promise;
+    }
+    const reader = new Reader<unknown>(story.settledLeader().core.streams[method](input()));
+    story.until("it ends", 1_000, () => reader.end === "well");
+    warnings.length = 0;
+    late.resolve("late");
+    story.pass(10);
+    expect(warnings).toEqual([expect.stringContaining("a message was dropped")]);
+  },
+);
 
 test("without a leader a stream ends with `no_leader` by its deadline", () => {
   ({ story, served } = streamStory());

@@ -75,7 +75,7 @@ type Client struct {
 	ephemeral ephemeralLock
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
-	// The set of each open *SpillWriter.
+	// The set of each open *recordSender.
 	spillWriters sync.Map
 
 	// Writes that wait for a leader must not delay reads, which need none.

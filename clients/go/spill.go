@@ -14,7 +14,7 @@ import (
 
 const (
 	spillHandlePrefix = "hedgerow-spill:"
-	// Minimum timeout of a call that appends or fetches records. A node waits 10 seconds for a silent host.
+	// Replaces the default timeout for a call that appends or fetches records. A node waits 10 seconds for a silent host.
 	spillTransferTimeout = 30 * time.Second
 	// Maximum time without a call of an open writer or a running iteration. It is a third of the default expiry.
 	maxSpillKeepAlive = 10 * time.Second
@@ -57,7 +57,7 @@ type SpillStore struct {
 	maxRecordBytes int
 	// Time without a call after which a writer or an iteration makes one.
 	keepAlive time.Duration
-	writers   sync.Map // the set of each open *SpillWriter
+	writers   sync.Map // the set of each open *recordSender
 	// Whether Close was called, and whether a node has confirmed it.
 	isClosed, isFreed atomic.Bool
 }
@@ -120,7 +120,7 @@ func (s *SpillStore) MaxRecordBytes() int { return s.maxRecordBytes }
 // and continues if that fails.
 func (s *SpillStore) Stats(ctx context.Context) (SpillStats, error) {
 	for writer := range s.writers.Range {
-		_ = writer.(*SpillWriter).flush(ctx) // the writer keeps its records, and its next call tries again
+		_ = writer.(*recordSender).flush(ctx) // the writer keeps its records, and its next call tries again
 	}
 	if s.isClosed.Load() {
 		return SpillStats{}, s.closedError()
@@ -134,7 +134,7 @@ func (s *SpillStore) Stats(ctx context.Context) (SpillStats, error) {
 func (s *SpillStore) Close() error {
 	s.isClosed.Store(true)
 	for writer := range s.writers.Range {
-		writer.(*SpillWriter).discard()
+		writer.(*recordSender).discard()
 	}
 	if s.isFreed.Load() {
 		return nil
@@ -153,7 +153,7 @@ func (s *SpillStore) find(ctx context.Context) (*pb.SpillFindResponse, error) {
 // prepareRead flushes the open writers, so a read misses no record that was appended before it.
 func (s *SpillStore) prepareRead(ctx context.Context) error {
 	for each := range s.writers.Range {
-		writer := each.(*SpillWriter)
+		writer := each.(*recordSender)
 		if err := writer.flush(ctx); err != nil && !s.isClosed.Load() {
 			if ctx.Err() != nil {
 				return err
@@ -169,7 +169,10 @@ func (s *SpillStore) prepareRead(ctx context.Context) error {
 
 // transferPolicy is that of a call that appends or fetches records.
 func (s *SpillStore) transferPolicy(what string) policy {
-	return policy{what: what, timeout: max(s.client.timeout, spillTransferTimeout)}
+	if s.client.timeout == defaultTimeout {
+		return policy{what: what, timeout: spillTransferTimeout}
+	}
+	return policy{what: what, timeout: s.client.timeout}
 }
 
 func (s *SpillStore) closedError() *Error {

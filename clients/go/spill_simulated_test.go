@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -53,6 +54,15 @@ func TestCanceledCallHasOnePrefixAndOneCode(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(&hedgerow.Error{Code: hedgerow.ErrCanceled, Message: "the sender no longer waits"})
 		expect(t, store.Writer(ctx).Flush().Error(), "hedgerow: Writer: the sender no longer waits (canceled)")
+	})
+}
+
+func TestDroppedWriterSendsItsRecordsAndLetsTheStoreExpire(t *testing.T) {
+	simulateSpill(t, func(t *testing.T, node *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
+		expect(t, store.Writer(t.Context()).Append([]byte("a")), nil)
+		runtime.GC()
+		pass(time.Minute)
+		expect(t, node.appends(), "[0:0+0 7:0+1]")
 	})
 }
 

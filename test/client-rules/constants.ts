@@ -17,8 +17,8 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       what: "default timeout of a call",
       ms: 10_000,
       why: "It covers a leader's fail-over at the default lease, and a caller still gets its error soon.",
-      typescript: "client-options.ts timeoutMs",
-      python: "_async_cluster.py timeout",
+      typescript: "client-options.ts timeoutMs, transfer-calls.ts DEFAULT_TIMEOUT_MS",
+      python: "_async_cluster.py timeout, remote_store.py _DEFAULT_TIMEOUT",
       go: "defaultTimeout",
     },
     {
@@ -708,11 +708,11 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "maxByteBatch",
     },
     {
-      what: "minimum timeout of SpillAppend and SpillFetch",
+      what: "timeout of SpillAppend and SpillFetch in a client with the default timeout",
       ms: 30_000,
       why: "A node waits 10 s for a silent host, and may then try another.",
       typescript: "transfer-calls.ts RECORDS_TIMEOUT_MS",
-      python: "remote_store.py _MIN_RECORDS_TIMEOUT",
+      python: "remote_store.py _RECORDS_TIMEOUT",
       go: "spillTransferTimeout",
     },
     {

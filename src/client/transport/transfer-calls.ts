@@ -8,17 +8,23 @@ import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { UnknownMethod, withFix } from "./connection.ts";
 
-/** Minimum timeout of a call with records, in milliseconds. A node waits 10 s for a silent host. */
+/** Default timeout of a client in milliseconds. */
+const DEFAULT_TIMEOUT_MS = 10_000;
+/** Replaces that default for a call with records, since a node waits 10 s for a silent host. Any other timeout holds. */
 export const RECORDS_TIMEOUT_MS = 30_000;
 /** Maximum timeout of `CloseStream`, in milliseconds. No caller waits for it, and the node ends an unused stream by itself. */
 const CLOSE_STREAM_TIMEOUT_MS = 2_000;
+
+function recordsTimeoutMs(clientMs: number): number {
+  return clientMs === DEFAULT_TIMEOUT_MS ? RECORDS_TIMEOUT_MS : clientMs;
+}
 
 /** The default timeout of each call, from the client's. */
 const TIMEOUTS = {
   spillOpen: (ms) => ms,
   spillFind: (ms) => ms,
-  spillAppend: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
-  spillFetch: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
+  spillAppend: recordsTimeoutMs,
+  spillFetch: recordsTimeoutMs,
   spillFree: (ms) => ms,
   openStream: (ms) => ms,
   writeStream: (ms) => ms + STREAM_WAIT_MS,

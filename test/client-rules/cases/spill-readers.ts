@@ -116,6 +116,14 @@ export const SPILL_READERS: readonly Case[] = [
     ],
   },
   {
+    name: "a client's own timeout also holds for the records of an iteration",
+    client: { timeoutMs: 2_000 },
+    steps: [
+      [...opened(), { whenever: "SpillFetch", respond: "nothing" }, ...cutBy("nothing")],
+      { fails: "timeout", afterMs: { min: 2_000, max: 3_000 } },
+    ],
+  },
+  {
     name: "a response with no records before the end, too many, or invalid offsets is an error",
     steps: [
       opened(),

@@ -83,6 +83,16 @@ export const SPILL_WRITERS: readonly Case[] = [
       [append("b"), FLUSH, appended(0, "a"), appended(1, "b"), RETURNS],
     ],
   },
+  ...[2_000, 15_000].map((timeoutMs): Case => ({
+    name: `a client's own timeout of ${timeoutMs} ms also holds for a batch`,
+    client: { timeoutMs },
+    steps: [
+      [...writing(), append("a")],
+      { whenever: "SpillAppend", with: appended(0, "a").with, respond: "nothing" },
+      [FLUSH, { fails: "timeout", afterMs: { min: timeoutMs, max: timeoutMs + 1_000 } }],
+      [append("b"), FLUSH, appended(0, "a"), appended(1, "b"), RETURNS],
+    ],
+  })),
   {
     name: "close gives a batch that has failed in the background a last attempt",
     steps: [

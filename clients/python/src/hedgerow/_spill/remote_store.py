@@ -19,8 +19,10 @@ from .._transport.service import Request, Response, Service
 from .types import SpillLimits, SpillStats, Tier, TierStats
 
 _HANDLE_PREFIX = "hedgerow-spill:"
-_MIN_RECORDS_TIMEOUT = 30
-"""Minimum seconds for a call with records. A node waits 10 s for a silent host."""
+_DEFAULT_TIMEOUT = 10
+"""Default seconds of a client's `timeout`."""
+_RECORDS_TIMEOUT = 30
+"""Replaces that default for a call with records, since a node waits 10 s for a silent host. Any other timeout holds."""
 _MAX_KEEP_ALIVE_INTERVAL = 10
 """Maximum seconds between two calls of an open writer or a running iteration."""
 _MIN_EXPIRY, _MAX_EXPIRY = 0.1, 86_400
@@ -53,8 +55,9 @@ class RemoteStore:
         self.closed.raise_if_set()
 
     async def move_records(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
-        """Makes a call that appends or fetches records, with its longer timeout."""
-        return await transfer_call(self.calls, method, request, max(_MIN_RECORDS_TIMEOUT, self.calls.timeout))
+        """Makes a call that appends or fetches records, with its longer default timeout."""
+        timeout = _RECORDS_TIMEOUT if self.calls.timeout == _DEFAULT_TIMEOUT else None
+        return await transfer_call(self.calls, method, request, timeout)
 
     async def find(self, timeout: Seconds | None = None) -> pb.SpillStatus:
         response = await transfer_call(self.calls, Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)

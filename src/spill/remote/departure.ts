@@ -6,7 +6,7 @@ import type { Clock } from "../../runtime/runtime.ts";
 import { CALLS, isConnectionRefused, MOVE_WAIT_MS, type SpillPeers } from "./wire.ts";
 
 /** Milliseconds from the start of a stop after which it no longer waits for moves. The manifests leave it 35 s. */
-export const DEPARTURE_MS = 20_000;
+export const DEPARTURE_MS = 25_000;
 /** Milliseconds without progress after which a stop gives up on an owner: if nothing fits, and if it is silent. */
 const FULL_MS = 3_000;
 export const SILENT_MS = 10_000;

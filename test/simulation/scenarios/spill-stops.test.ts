@@ -124,7 +124,7 @@ test("moves that never end delay a stop only up to its limit", async () => {
   const { leader, warnings, stop } = await clusterWith(3, 1_800);
   using _ = spyOn(Relocator.prototype, "relocate").mockReturnValue(new Promise(() => {}));
   expect(stop(leader)).toBeWithin(DEPARTURE_MS, DEPARTURE_MS + 1_000);
-  const why = "the stop waits at most 20 s for them";
+  const why = "the stop waits at most 25 s for them";
   expect(warnings).toContainEqual(expect.objectContaining({ message: LOSS, why }));
 });
 

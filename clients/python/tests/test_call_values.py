@@ -2,8 +2,9 @@
 
 import json
 from dataclasses import dataclass, field, make_dataclass
-from datetime import datetime, timedelta
+from datetime import datetime, time, timedelta
 from typing import Any, Literal, NotRequired
+from zoneinfo import ZoneInfo
 
 import pydantic
 import pytest
@@ -186,11 +187,16 @@ def test_arguments_under_another_name_do_not_leave_the_defaults_in_silence(caplo
 def test_each_time_that_loses_nanoseconds_gets_one_warning(span: type, caplog: pytest.LogCaptureFixture) -> None:
     owner = Echo(span)
     for fraction in "5", "000001000", "000000001", "000000002":
-        time = f"2030-01-02T12:00:00.{fraction}Z"
-        owner.call_with_json({"start": time, "ends": [time, time]})
+        text = f"2030-01-02T12:00:00.{fraction}Z"
+        owner.call_with_json({"start": text, "ends": [text, text]})
         assert len(caplog.messages) == (2 if fraction.startswith("000000") else 0)
     assert "the field 'start' loses its nanoseconds" in caplog.messages[0]
     assert "the field 'ends.0' loses its nanoseconds" in caplog.messages[1]
+
+
+def test_a_time_of_day_that_loses_its_zone_in_a_model_gets_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+    Echo(kind := in_model(time)).call(kind(items=time(9, tzinfo=ZoneInfo("Europe/Berlin"))))
+    assert ["'items' is a time of day that loses its time zone" in each for each in caplog.messages] == [True]
 
 
 def test_a_duration_of_go_is_not_read_as_seconds_in_silence(caplog: pytest.LogCaptureFixture) -> None:

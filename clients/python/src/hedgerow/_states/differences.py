@@ -3,7 +3,7 @@
 import dataclasses
 from collections import deque
 from collections.abc import Container, Iterable, Iterator
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, time
 from functools import cached_property
 from itertools import chain
 from typing import Any, Literal, NamedTuple
@@ -12,7 +12,7 @@ from .bulk_comparison import are_surely_same, has_zone
 from .converters import SCALARS, Converter, Decoding, Encoding, is_model
 from .json_text import Path
 
-Kind = Literal["value", "type", "zone", "fold", "attribute"]
+Kind = Literal["value", "type", "zone", "clock zone", "fold", "attribute"]
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _DATA = (*SCALARS, list, tuple, set, dict, datetime)
@@ -22,6 +22,7 @@ _PROBLEMS: dict[Kind, str] = {
     "value": "is read back as another value: let the type's constructor and validators keep what they get",
     "type": "is read back as another class: store a value of exactly the annotated type",
     "zone": "keeps its offset but loses its time zone: store UTC, and call astimezone(zone) before you add days",
+    "clock zone": "is a time of day that loses its time zone: keep the zone in its own field",
     "fold": "is a naive time that loses its fold: store a time in UTC",
     "attribute": "is not stored: declare it as a field, or as a cached_property if it is a cache",
 }
@@ -72,6 +73,8 @@ def differences(
         yield Difference("value", path, field, value)
     elif not _is_same_class(value, copy):
         yield Difference("type", path, field)
+    elif isinstance(value, time) and value.tzinfo is not None and copy.tzinfo is None:
+        yield Difference("clock zone", path, field)
 
 
 def is_derived_attribute(kind: type, name: str) -> bool:

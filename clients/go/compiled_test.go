@@ -74,7 +74,7 @@ func randomStruct(random *rand.Rand, depth int) string {
 }
 
 // Type parameters need declared types, so this test writes their source. testdata/stateproperties has the checks.
-func TestNextStepSeesEachGeneratedStateOrTheUserIsTold(t *testing.T) {
+func TestGeneratedStatesAndCallsKeepTheirValuesOrTheUserIsTold(t *testing.T) {
 	seed, count := must(strconv.ParseUint(cmp.Or(os.Getenv("TEST_SEED"), "0"), 10, 64)), 12
 	if os.Getenv("HEDGEROW_LONG") == "1" {
 		count = 100
@@ -84,7 +84,7 @@ func TestNextStepSeesEachGeneratedStateOrTheUserIsTold(t *testing.T) {
 	for i := range uint64(count) {
 		source += fmt.Sprintf("\tcheckType[%s](t, %d)\n", randomStruct(rand.New(rand.NewPCG(seed+i, 0)), 4), seed+i)
 	}
-	source += "\texpectMostWereCompared(t)\n}\n"
+	source += "\texpectMostWereCompared(t)\n\texpectEachOutcomeOfCalls(t)\n}\n"
 	output, err := runGo(t, "testdata/stateproperties/generated_test.go", source, "test", "-count=1", "-vet=off", "-v", "-gcflags=-N -l")
 	t.Log(output)
 	expect(t, []any{err, strings.Contains(output, "--- PASS: TestGeneratedTypes")}, "[<nil> true]")

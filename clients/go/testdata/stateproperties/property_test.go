@@ -1,5 +1,5 @@
-// Package stateproperties checks that the next step sees a state as a step has left it, unless there is an error or a
-// warning. compiled_test.go adds a file with generated types.
+// Package stateproperties checks that the next step sees a state as a step has left it, and that arguments and results
+// arrive as they were sent, unless there is an error or a warning. compiled_test.go adds a file with generated types.
 package stateproperties
 
 import (
@@ -26,8 +26,10 @@ const runsOfEachType = 100
 var outcomes = map[string]int{}
 
 func checkType[T any](t *testing.T, seed uint64) {
-	if violation := findViolation[T](t, seed); violation != "" {
-		t.Errorf("TEST_SEED=%d: %v: %s", seed, reflect.TypeFor[T](), violation)
+	for _, violation := range []string{findViolation[T](t, seed), findCallViolation[T](t, seed)} {
+		if violation != "" {
+			t.Errorf("TEST_SEED=%d: %v: %s", seed, reflect.TypeFor[T](), violation)
+		}
 	}
 }
 

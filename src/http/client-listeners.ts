@@ -69,6 +69,7 @@ export class ClientListeners implements AsyncDisposable {
   readonly url: string;
   readonly all: readonly (HttpListener | GrpcListener)[];
   #dismissal: Dismissal | null = null;
+  #spill: ClientParts["spill"] | null = null;
   #askingToClose: Promise<void> | null = null;
 
   private constructor(
@@ -118,6 +119,7 @@ export class ClientListeners implements AsyncDisposable {
     const settings = reportedSettings(config);
     const api = services.createClientApi(node, clock, config, parts, settings, tokens);
     this.#dismissal = api.dismissal;
+    this.#spill = parts.spill;
     const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };
     const host = hostname();
     const hosts = [host.toLowerCase(), ...config.httpHosts];
@@ -131,8 +133,9 @@ export class ClientListeners implements AsyncDisposable {
     });
   }
 
-  /** See `HttpListener.askClientsToClose`. Idempotent. */
+  /** See `HttpListener.askClientsToClose`. Other nodes' spilled records already move away during its delay. Idempotent. */
   askClientsToClose(): Promise<void> {
+    this.#spill?.leave();
     this.#askingToClose ??= this.opened.http.askClientsToClose(this.config.shutdownDelay);
     return this.#askingToClose;
   }

@@ -11,7 +11,7 @@ import { Notices } from "./notices.ts";
 import { type LeaveFields, Liveness, type MemberRecord, type PeerState } from "./member.ts";
 import { Prober } from "./prober.ts";
 import type { TableChange } from "./change-collector.ts";
-import { MemberTable } from "./table.ts";
+import { type LivenessSince, MemberTable } from "./table.ts";
 import { syncIntervalMs } from "./timing.ts";
 
 /** Timeout of a leave message, in milliseconds. */
@@ -119,6 +119,11 @@ export class Gossip {
 
   hasMemberLeft(address: string): boolean {
     return this.#table.hasLeft(address);
+  }
+
+  /** See `MemberTable.livenessAt`. */
+  livenessAt(address: string): LivenessSince | null {
+    return this.#table.livenessAt(address);
   }
 
   /** Whether the process has left, and no message of a topic was ever published through it. */

@@ -27,6 +27,9 @@ interface Known {
   readonly hash: number;
 }
 
+export interface LivenessSince
+  extends Pick<MemberRecord, "liveness">, Readonly<Pick<Known, "since">> {}
+
 /** Source of a record: an update, a comparison of lists, or the list for a new node. */
 export type RecordSource = "update" | "list" | "welcome";
 
@@ -126,9 +129,16 @@ export class MemberTable {
 
   /** Whether the latest process at this address has said good-bye, and no member is there. */
   hasLeft(address: string): boolean {
-    const records = this.all().filter((record) => record.address === address);
-    if (records.some(isPresent)) return false;
-    return records.sort((a, b) => b.incarnation - a.incarnation)[0]?.liveness === Liveness.LEFT;
+    return this.livenessAt(address)?.liveness === Liveness.LEFT;
+  }
+
+  /** The liveness of the member at this address, or else of the latest process there. null if none is remembered. */
+  livenessAt(address: string): LivenessSince | null {
+    const known = [...this.#known.values()]
+      .filter(({ record }) => record.address === address)
+      .sort((a, b) => b.record.incarnation - a.record.incarnation);
+    const latest = known.find(({ record }) => isPresent(record)) ?? known[0];
+    return latest ? { liveness: latest.record.liveness, since: latest.since } : null;
   }
 
   /** Merges a record. Returns whether it was new. Refutes a wrong record about this node. */

@@ -6,7 +6,9 @@ import type {
 } from "@bufbuild/protobuf";
 import { HedgerowError } from "../errors.ts";
 import { ForwardService } from "../gen/hedgerow/v1/forward_pb.ts";
-import { isUnknownMethod } from "../rpc/errors.ts";
+import { Liveness } from "../members/member.ts";
+import type { LivenessSince } from "../members/table.ts";
+import { isRefusedConnection, isUnknownMethod } from "../rpc/errors.ts";
 import { decodeAndKeep, encodeKept, freeKept } from "../rpc/kept-encoding.ts";
 import {
   type Address,
@@ -17,7 +19,8 @@ import {
   type ServedCall,
 } from "../rpc/port.ts";
 import { isAddress } from "../runtime/hosts.ts";
-import type { Random } from "../runtime/runtime.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { Clock, Random } from "../runtime/runtime.ts";
 
 const { forwardCall } = ForwardService.method;
 
@@ -27,15 +30,24 @@ const AT = "@";
 const MAX_ADDRESS_LENGTH = 260;
 /** The other node's timeout is shorter by up to these milliseconds, so its own error reaches the client. */
 const MARGIN_MS = 50;
+/** Milliseconds that a call waits for an unknown node, which may just have joined, and between two checks. */
+export const JOIN_WAIT_MS = 2_000;
+const JOIN_POLL_MS = 100;
+/** Milliseconds for which a dead member may be behind a partition, and the timeout of calls to it meanwhile. */
+export const PARTITION_MS = 30_000;
+const DEAD_TIMEOUT_MS = 1_000;
 
 export interface CallForwarderOptions {
   readonly self: Address;
   readonly peers: Peers;
   readonly random: Random;
+  readonly clock: Clock;
   /** Addresses of all other members. */
   readonly others: () => readonly Address[];
-  /** Whether the last process at the address has announced its stop. */
-  readonly hasLeft: (address: Address) => boolean;
+  /** null if no member at the address is remembered. */
+  readonly livenessAt: (address: Address) => LivenessSince | null;
+  /** Throws before this node has joined its cluster, and during its stop. */
+  readonly checkServing: () => void;
 }
 
 /** A unary method of the client API whose request names something that lives at one node. It must be safe to retry. */
@@ -76,7 +88,7 @@ export class CallForwarder {
 
   /**
    * Serves the method for other members from now on, and returns its route for the client API. The route throws the
-   * handler's errors, `not_found` if the id's node has left, or `unavailable` if that node is unknown or out of reach.
+   * handler's errors, `not_found` if the id's node is gone or unknown, or `unavailable` if that node is out of reach.
    */
   route<I extends DescMessage, O extends DescMessage>(forwarded: ForwardedMethod<I, O>): PeerRoute {
     const { method, idOf, handle } = forwarded;
@@ -92,11 +104,12 @@ export class CallForwarder {
     address: Address,
     { method, noun }: ForwardedMethod<I, O>,
     request: MessageShape<I>,
-    { timeoutMs, signal }: ServedCall,
+    call: ServedCall,
   ): Promise<MessageShape<O>> {
     const { peers, others } = this.options;
-    // The id comes from a client, which must not make this node call any other address.
-    if (!others().includes(address)) throw this.#absentError(noun, address, "is not a member");
+    const { signal } = call;
+    const isMember = others().includes(address);
+    const timeoutMs = isMember ? call.timeoutMs : await this.#admitAbsent(noun, address, call);
     const marginMs = Math.min(MARGIN_MS, timeoutMs / 10);
     const options = { timeoutMs, marginMs, signal, what: method.name };
     const wrapped = { method: method.name, data: encodeKept(method.input, request) };
@@ -108,15 +121,45 @@ export class CallForwarder {
       // An older release issues no ids, so it has replaced the id's process.
       if (isUnknownMethod(error)) throw goneError(noun, address);
       // A client would take these codes to describe the called node.
-      if (!HedgerowError.is(error, "unavailable", "outcome_unknown", "stopped", "wrong_cluster"))
-        throw error;
-      throw this.#absentError(noun, address, `did not respond (${error.code})`, error);
+      if (HedgerowError.is(error, "unavailable", "outcome_unknown", "stopped", "wrong_cluster"))
+        throw this.#noResponseError(noun, address, error);
+      throw !isMember && HedgerowError.is(error, "timeout")
+        ? this.#noResponseError(noun, address, error)
+        : error;
     }
   }
 
-  #absentError(noun: string, address: Address, problem: string, cause?: unknown): HedgerowError {
-    if (this.options.hasLeft(address)) return goneError(noun, address);
-    const message = `the ${noun}'s node ${address} ${problem}: try again later, or create a new ${noun} if that node has crashed, since none survives a crash`;
+  /**
+   * Returns the timeout for a call to an address that is no member's, or throws `not_found`. The id comes from a client, which
+   * must not make this node call an address that has never been a member's.
+   */
+  async #admitAbsent(noun: string, address: Address, call: ServedCall): Promise<number> {
+    const { clock, livenessAt, checkServing } = this.options;
+    const begun = clock.now();
+    const waitMs = Math.min(JOIN_WAIT_MS, call.timeoutMs / 2);
+    while (livenessAt(address) === null && clock.now() - begun < waitMs)
+      await sleep(clock, Math.min(JOIN_POLL_MS, waitMs), call.signal);
+    const leftMs = call.timeoutMs - (clock.now() - begun);
+    const known = livenessAt(address);
+    if (known?.liveness === Liveness.LEFT) throw goneError(noun, address);
+    if (known !== null && known.liveness !== Liveness.DEAD) return leftMs;
+    if (known !== null && clock.now() - known.since < PARTITION_MS)
+      return Math.min(leftMs, DEAD_TIMEOUT_MS);
+    checkServing(); // otherwise this node's list may be incomplete
+    const problem =
+      known === null
+        ? `has ended, or is in another cluster: open a new ${noun}, or call that cluster`
+        : `has been silent for over ${PARTITION_MS / 1e3} s, and counts as crashed: open a new ${noun}`;
+    const message = `the ${noun}'s node ${address} ${problem}`;
+    throw new HedgerowError("not_found", message);
+  }
+
+  /** A refused connection alone proves no crash, since a firewall may also refuse it. */
+  #noResponseError(noun: string, address: Address, cause: HedgerowError): HedgerowError {
+    const { liveness = Liveness.ALIVE } = this.options.livenessAt(address) ?? {};
+    const hasCrashed = liveness !== Liveness.ALIVE && isRefusedConnection(cause.cause);
+    if (hasCrashed || liveness === Liveness.LEFT) return goneError(noun, address);
+    const message = `the ${noun}'s node ${address} did not respond (${cause.code}): create a new ${noun} if that node has crashed, since none survives a crash, or else try again`;
     return new HedgerowError("unavailable", message, { cause });
   }
 }

@@ -8,6 +8,8 @@ interface Stores<Store> {
   store(name: string, limits: SpillLimits): Store;
   /** Throws `not_found`. */
   find(name: string): Store;
+  /** Throws `unavailable` once the node has begun to stop. */
+  checkStaying(): void;
 }
 
 /** A limit of a store that differs from the caller's, in bytes or seconds. */
@@ -17,7 +19,7 @@ interface OtherLimit {
   readonly given: number;
 }
 
-/** Returns the store of this name, and whether it was created. */
+/** Returns the store of this name for a client, and whether it was created. */
 export function openSpill<Store extends SpillStore>(
   stores: Stores<Store>,
   name: string,
@@ -30,6 +32,7 @@ export function openSpill<Store extends SpillStore>(
     return { store, created: false };
   } catch (error) {
     if (!HedgerowError.is(error, "not_found")) throw error;
+    stores.checkStaying();
     return { store: stores.store(name, limits), created: true };
   }
 }

@@ -197,7 +197,7 @@ if (LONG) {
 }
 
 test(
-  "records return from all four tiers, until their host is killed; a killed owner is unavailable, and a restart or a stop ends its handles",
+  "records return from all four tiers, until their host is killed; an owner's crash, restart or stop ends its handles",
   async () => {
     await using cluster = await start(4, 4);
     const [owner, entry, host] = nodesOf(cluster);
@@ -217,13 +217,17 @@ test(
 
     owner.signal("SIGKILL");
     await owner.exited();
-    await expectError(client.spillFetch({ handle }), "unavailable");
-    await expectError(client.spillFree({ handle }), "unavailable");
     const isGone = (store: string) =>
       client.spillFind({ store }).then(
         () => expect.unreachable(),
         (error: ConnectError) => fromConnectError(error).code === "not_found",
       );
+    await until("the crash is noticed", () => isGone(handle));
+    await until(
+      "the owner is no member",
+      async () => (await entry.status())?.members?.length === 1,
+    );
+    await expectError(client.spillFetch({ handle }), "not_found");
     owner.start();
     await until("the owner serves", () => owner.status());
     const second = await open(owner, "a");

@@ -221,7 +221,7 @@ export function createClientApi(
     holdLock: (request, context) => holdLock(node, clock, holds, request, context),
     holdSemaphore: (request, context) => holdSemaphore(node, clock, holds, request, context),
     spillRead: (request, context) => spillRead(node, request, context),
-    spillWrite: (requests, context) => spillWrite(node, requests, context),
+    spillWrite: (requests, context) => spillWrite(node, parts.spill, requests, context),
   } satisfies Partial<ServiceImpl<typeof HedgerowService>>;
   const unsent = new UnsentReplies(clock, undefined, memory);
 

@@ -13,6 +13,7 @@ import type {
 import type { HedgerowNode } from "../../api/node.ts";
 import type { SpillBatch, SpillLimits, SpillStore, SpillWriter } from "../../api/spill.ts";
 import { publicError } from "../../rpc/errors.ts";
+import type { ClientParts } from "../../node/core.ts";
 import { openSpill } from "../../node/open-spill.ts";
 import { limitsFromWire, statusToWire } from "../../node/spill-wire.ts";
 import { refuseHandle } from "../../api/checks/spill-handle.ts";
@@ -27,6 +28,7 @@ const MAX_STORES = 1_000;
 /** Appends the records of each message, and reads the next one only after the store has taken them. */
 export async function spillWrite(
   node: HedgerowNode,
+  spill: ClientParts["spill"],
   requests: AsyncIterable<SpillWriteRequest>,
   { signal }: HandlerContext,
 ): Promise<MessageInitShape<typeof SpillWriteResponseSchema>> {
@@ -38,7 +40,7 @@ export async function spillWrite(
       if (open === null) {
         refuseHandle(request.name, "give it to SpillAppend");
         const { store, created } = openSpill(
-          storesOf(node),
+          storesOf(node, spill),
           request.name,
           limitsFromWire(request.limits),
         );
@@ -65,10 +67,11 @@ export async function spillWrite(
   return { records, store: statusToWire(open.store), created: open.created };
 }
 
-function storesOf(node: HedgerowNode) {
+function storesOf(node: HedgerowNode, spill: ClientParts["spill"]) {
   return {
     store: (name: string, limits: SpillLimits) => node.spill(name, limits),
     find: (name: string) => node.findSpill(name),
+    checkStaying: () => spill.checkStaying(),
   };
 }
 

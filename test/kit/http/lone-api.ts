@@ -24,7 +24,12 @@ export function loneHolds(clock: Clock): HoldDirectory {
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
   const lone = { self: "lone:1", peers: {} as Peers, random: webRandom(), others: () => [] };
-  const forwarder = new CallForwarder({ ...lone, hasLeft: () => false });
+  const forwarder = new CallForwarder({
+    ...lone,
+    clock,
+    livenessAt: () => null,
+    checkServing() {},
+  });
   const memory = new ClientMemory(clock, silentLogger);
   const capacity = { memoryBytes: 2 ** 20, diskBytes: 0, files: null };
   const spill = new Spill({ clock, logger: silentLogger, ...capacity });
@@ -47,6 +52,7 @@ export function loneParts(clock: Clock): ClientParts {
     owners: missingPart("an owner of keys"),
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
+    spill,
     spillCalls: new SpillCalls({ clock, spill, forwarder, memory }),
     statePrefixes: null,
     topics: missingPart("a topic"),

@@ -31,7 +31,7 @@ function write(requests: Iterable<Request> | AsyncIterable<Request>) {
   const messages = (async function* () {
     for await (const request of requests) yield create(SpillWriteRequestSchema, request);
   })();
-  return spillWrite(node, messages, { signal: listener.signal } as HandlerContext);
+  return spillWrite(node, spill, messages, { signal: listener.signal } as HandlerContext);
 }
 
 test("a stream that writes to one store and then names another one is rejected; its earlier records stay", async () => {
@@ -84,3 +84,10 @@ test.each([
     expect(String(await failureOf(write([{ name: "a", limits }])))).toContain(message);
   },
 );
+
+test("a node that has begun to stop appends to its stores, and creates no new one", async () => {
+  await write([{ name: "a" }]);
+  spill.leave();
+  expect(await write([{ name: "a", records: [new Uint8Array(1)] }])).toMatchObject({ records: 1n });
+  await expect(write([{ name: "b" }])).rejects.toMatchObject({ code: "unavailable" });
+});

@@ -4,7 +4,9 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { ForwardService } from "../../../src/gen/hedgerow/v1/forward_pb.ts";
 import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
-import { CallForwarder } from "../../../src/node/call-forwarder.ts";
+import { Liveness } from "../../../src/members/member.ts";
+import type { LivenessSince } from "../../../src/members/table.ts";
+import { CallForwarder, PARTITION_MS } from "../../../src/node/call-forwarder.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { ClusterId } from "../../../src/peers/cluster-id.ts";
 import { startPeerListener } from "../../../src/peers/listener.ts";
@@ -26,13 +28,17 @@ const PATIENT = { timeoutMs: 60_000 };
 type Handler = PeerHandler<typeof method.input, typeof method.output>;
 
 /** A forwarder with a listener for peers. It forwards SendToOwner by its key, since both messages have bytes. */
-function member(handle: Handler = async ({ data }) => ({ data }), { isOlder = false } = {}) {
+function member(
+  handle: Handler = async ({ data }) => ({ data }),
+  { isOlder = false, checkServing = () => {} } = {},
+) {
   const port = freePort();
   const self = `127.0.0.1:${port}`;
   const shared = { clock: runtime.clock, logger: silentLogger, cluster: new ClusterId("forward") };
   const peers = connectPeers({ ...shared, tls: () => null });
-  const [others, left] = [[] as string[], new Set<string>()];
-  const list = { others: () => others, hasLeft: (address: string) => left.has(address) };
+  const [others, known] = [[] as string[], new Map<string, LivenessSince>()];
+  const livenessAt = (address: string) => known.get(address) ?? null;
+  const list = { clock: runtime.clock, others: () => others, livenessAt, checkServing };
   const forwarder = new CallForwarder({ self, peers, random: runtime.random, ...list });
   const route = forwarder.route({ method, noun: "thing", idOf: ({ key }) => key, handle });
   const routes = isOlder ? [] : forwarder.routes;
@@ -50,7 +56,7 @@ function member(handle: Handler = async ({ data }) => ({ data }), { isOlder = fa
   });
   const call = (key: string, served: ServedCall = PATIENT, data = new Uint8Array()) =>
     route.handle(create(method.input, { key, data }), served) as Promise<{ data: Uint8Array }>;
-  return { self, id: forwarder.newId(), forwarder, others, left, call, route };
+  return { self, id: forwarder.newId(), forwarder, others, known, call, route };
 }
 
 /** A member that lists an owner. */
@@ -111,15 +117,45 @@ test("the handler gets the caller's deadline, and its signal aborts when the cal
   await until(() => served.signal?.aborted);
 });
 
-test("an address that is not a member is never called: it is unavailable, or not found if it has left", async () => {
+const since = (liveness: Liveness, agoMs = 0) => ({ liveness, since: runtime.clock.now() - agoMs });
+
+test.each([
+  ["has never been a member", null, "has ended, or is in another cluster"],
+  ["has left", since(Liveness.LEFT), "has ended with its node"],
+  ["has long been dead", since(Liveness.DEAD, PARTITION_MS), "counts as crashed"],
+])("a node that %s is never called, and its ids are not found", async (_, known, problem) => {
   let calls = 0;
   const stranger = member(async () => ({ data: new Uint8Array(++calls) }));
   const entry = member();
-  const absent = await expectCode(entry.call(stranger.id), "unavailable");
-  expect(absent.message).toContain("none survives a crash");
-  entry.left.add(stranger.self);
-  await expectCode(entry.call(stranger.id), "not_found");
+  if (known !== null) entry.known.set(stranger.self, known);
+  const error = await expectCode(entry.call(stranger.id, { timeoutMs: 200 }), "not_found");
+  expect(error.message).toContain(problem);
   expect(calls).toBe(0);
+});
+
+test("a call waits for a node that has just joined, and a node that has not joined judges no id", async () => {
+  const [owner, entry] = [member(), member()];
+  const called = entry.call(owner.id);
+  entry.known.set(owner.self, since(Liveness.ALIVE));
+  await called;
+  const checkServing = () => {
+    throw new HedgerowError("unavailable", "not joined yet");
+  };
+  const starting = member(undefined, { checkServing });
+  await expectCode(starting.call(owner.id, { timeoutMs: 200 }), "unavailable");
+});
+
+test("a suspect or dead node has crashed if no process listens there, and is unavailable if it is silent", async () => {
+  const self = `127.0.0.1:${freePort()}`;
+  const [suspecting, entry] = [entryTo({ self }), member()];
+  suspecting.known.set(self, since(Liveness.SUSPECT));
+  await expectCode(suspecting.call(`x@${self}`), "not_found");
+  entry.known.set(self, since(Liveness.DEAD));
+  await expectCode(entry.call(`x@${self}`), "not_found");
+  const silent = member(() => new Promise(() => {}));
+  entry.known.set(silent.self, since(Liveness.DEAD));
+  const error = await expectCode(entry.call(silent.id), "unavailable");
+  expect(error.message).toContain("none survives a crash");
 });
 
 test("a member that stops or does not listen is unavailable, and an older release has none of the ids", async () => {

@@ -52,7 +52,12 @@ class Calls {
     }
     this.memory = new ClientMemory(clock, silentLogger, { containerBytes, spillBytes: 0 });
     const lone = { self: "a:1", peers: {} as Peers, random: webRandom(), others: () => [] };
-    const forwarder = new CallForwarder({ ...lone, hasLeft: () => false });
+    const forwarder = new CallForwarder({
+      ...lone,
+      clock,
+      livenessAt: () => null,
+      checkServing() {},
+    });
     const { memory } = this;
     this.#routes = new SpillCalls({ clock, spill, forwarder, memory, maxCalls }).clientRoutes;
   }

@@ -16,7 +16,7 @@ const SLOW_UNITS = [
   ...inFolder("unit/peers", "streams", "peer-clients", "link/credit"),
   ...inFolder("unit/node", "{signals,route-health,route-keys,route,one-database,reload,start-log}"),
   ...inFolder("unit/router", "rules", "transparency", "buffers", "crash", "moves", "connections"),
-  ...inFolder("unit/spill", "remote", "memory", "packing"),
+  ...inFolder("unit/spill", "remote", "memory", "packing", "many-stores", "relocation"),
   ...inFolder("unit", "hashing/allocations", "store/processes"),
   "test/repo/bench/run.test.ts",
 ];
@@ -139,6 +139,7 @@ const STATE_TRIAL = inFolder(
   "migration",
 );
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
+const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [
@@ -163,6 +164,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   ATTACH_TIMES,
   STATE_TRIAL,
   BULK_TRIALS,
+  SPILL_STOPS,
   SLOW_SIBLINGS,
   QUERY_PLANS,
   RESTORES,
@@ -274,7 +276,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   bulk: {
-    files: [...inFolder("interop", "{spill,stream}-trial"), ...BULK_TRIALS],
+    files: [...inFolder("interop", "{spill,stream}-trial"), ...BULK_TRIALS, SPILL_STOPS],
     lanes: 2,
     needs: ["nginx", "node20", ...CLIENT_NEEDS],
     isLong: true,

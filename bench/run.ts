@@ -123,7 +123,9 @@ function chosenCases(
   const offered = wanted.flatMap(({ contenders }) =>
     contenders.filter(({ isOptional }, i) => (against === undefined ? isOptional : i > 0)),
   );
-  const names = new Set(offered.map(({ name }) => name));
+  const names = new Set(
+    offered.map(({ name, group }) => (against === undefined ? (group ?? name) : name)),
+  );
   const unknown = optional.find((name) => !names.has(name));
   if (unknown !== undefined) {
     throw new Error(
@@ -134,7 +136,7 @@ function chosenCases(
   return wanted.map((subject) => ({
     ...subject,
     contenders: subject.contenders.filter(
-      ({ name, isOptional }) => !isOptional || optional.includes(name),
+      ({ name, group, isOptional }) => !isOptional || optional.includes(group ?? name),
     ),
   }));
 }

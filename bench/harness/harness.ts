@@ -14,6 +14,8 @@ export interface Contender {
   readonly name: string;
   /** `limit` shows what the machine can do. Ratios are relative to it. */
   readonly role: "limit" | "ours" | "peer";
+  /** The name by which `--with` adds it together with others. Default: its own. */
+  readonly group?: string;
   /** Whether it runs only if `--with` names it. */
   readonly isOptional?: boolean;
   /** Throws NotHere if this machine lacks a requirement. */

@@ -5,6 +5,7 @@
 // - Redis has no persistence, and go-redis calls it with pipelines of large commands: bulk-on-go/redis.go has their sizes.
 // - The CPU time of a write includes the deletion of its records.
 // - `through another node` calls a node that forwards to the store's node, over mutual TLS.
+// - `--with 32e72245` adds that release's nodes, clients and library, built from git.
 import type { BulkJob } from "../../contenders/bulk-work.ts";
 import { newFile } from "../../contenders/node.ts";
 import type { Benchmark, Case, Contender } from "../../harness/harness.ts";
@@ -13,6 +14,7 @@ import { atLeastOf, atMostTimes } from "../../harness/targets.ts";
 import type { BuildDriver } from "../client/client-drivers.ts";
 import { hedgerowServers, redisServer, type StartServers } from "../client/topic-servers.ts";
 import {
+  besideRelease,
   bulkContender,
   CPU,
   CPU_SHARES,
@@ -20,6 +22,7 @@ import {
   MB_PER_SECOND,
   NODE,
   PYTHON,
+  releaseTargets,
   type SetUp,
 } from "./bulk-contender.ts";
 
@@ -27,14 +30,20 @@ type Work = BulkJob["work"];
 
 const RECORDS = { client: "hedgerow", count: 1_000_000, bytes: 100 } as const;
 const REDIS = "Redis from Go";
+const GO_FORWARDED = "Go, through another node";
 const APPEND = "Append";
 const BATCHES = "SpillWrite, 2,500 records a message";
 
-const nodes = hedgerowServers(newFile);
+/** Returns the function that starts a contender's servers, given the binary of its nodes. */
+type Servers = (binary: () => Promise<string>) => Promise<StartServers>;
+
+const nodes: Servers = async (binary) => hedgerowServers(newFile, await binary());
+const redis: Servers = async () => redisServer;
 
 /** The client calls the last of `count` servers. The first has the records. */
-function on(start: StartServers, job: Partial<BulkJob> & { work: Work }, count = 1): SetUp {
-  return async (stack) => {
+function on(serversOf: Servers, job: Partial<BulkJob> & { work: Work }, count = 1): SetUp {
+  return async (stack, _, binary) => {
+    const start = await serversOf(binary);
     const servers = await start(count, stack);
     const [storeUrl = "", url = storeUrl] = servers.map((server) => server.url);
     return {
@@ -44,8 +53,8 @@ function on(start: StartServers, job: Partial<BulkJob> & { work: Work }, count =
   };
 }
 
-function client(name: string, build: BuildDriver, work: Work, nodeCount = 1): Contender {
-  return bulkContender(name, "ours", build, on(nodes, { work }, nodeCount));
+function client(name: string, build: BuildDriver, work: Work, nodeCount = 1): Contender[] {
+  return besideRelease(name, build, on(nodes, { work }, nodeCount));
 }
 
 function generated(name: string, batch: number, count: number = RECORDS.count): Contender {
@@ -53,13 +62,17 @@ function generated(name: string, batch: number, count: number = RECORDS.count): 
   return bulkContender(name, "peer", GO, on(nodes, job));
 }
 
-function library(name: string, work: Work): Contender {
-  const command = [process.execPath, contenderPath("bulk-on-library.ts")];
+function library(name: string, work: Work): Contender[] {
+  const build: BuildDriver = async (root) => [
+    process.execPath,
+    contenderPath("bulk-on-library.ts"),
+    root,
+  ];
   const setUp: SetUp = async (stack) => {
     const { store } = await newFile(stack);
     return { job: { ...RECORDS, work, url: store }, servers: [] };
   };
-  return bulkContender(name, "ours", async () => command, setUp);
+  return besideRelease(name, build, setUp);
 }
 
 const appendCost: Case = {
@@ -69,8 +82,8 @@ const appendCost: Case = {
   startsTogether: true,
   baseline: BATCHES,
   contenders: [
-    client(APPEND, GO, "write"),
-    client(`${APPEND}, through another node`, GO, "write", 2),
+    ...client(APPEND, GO, "write"),
+    ...client(`${APPEND}, through another node`, GO, "write", 2),
     generated(BATCHES, 2_500),
     generated("SpillWrite, one record a message", 1, 100_000), // a million would take many seconds
   ],
@@ -78,22 +91,26 @@ const appendCost: Case = {
 };
 
 function throughput(work: "write" | "read", others: readonly Contender[] = []): Case {
+  const contenders = [
+    ...client("Go", GO, work),
+    ...client(GO_FORWARDED, GO, work, 2),
+    ...client("Node", NODE, work),
+    ...client("Python", PYTHON, work),
+    ...library("library", work),
+    ...others,
+    bulkContender(REDIS, "peer", GO, on(redis, { client: "redis", work })),
+  ];
   return {
     title: `${work} 100 B records`,
     metrics: [MB_PER_SECOND, CPU, ...CPU_SHARES],
     warmUpSeconds: 1,
     startsTogether: true,
     baseline: REDIS,
-    contenders: [
-      client("Go", GO, work),
-      client("Go, through another node", GO, work, 2),
-      client("Node", NODE, work),
-      client("Python", PYTHON, work),
-      library("library", work),
-      ...others,
-      bulkContender(REDIS, "peer", GO, on(redisServer, { client: "redis", work })),
+    contenders,
+    targets: [
+      ...["Go", GO_FORWARDED].map((name) => atLeastOf(name, 1, REDIS, MB_PER_SECOND.key)),
+      ...releaseTargets(contenders),
     ],
-    targets: [atLeastOf("Go", 1, REDIS, MB_PER_SECOND.key)],
   };
 }
 
@@ -103,8 +120,8 @@ export const benchmark: Benchmark = {
     appendCost,
     throughput("write"),
     throughput("read", [
-      client("Node, batches", NODE, "read batches"),
-      library("library, batches", "read batches"),
+      ...client("Node, batches", NODE, "read batches"),
+      ...library("library, batches", "read batches"),
     ]),
   ],
 };

@@ -22,11 +22,11 @@ export interface TopicServer {
 /** Starts a cluster of `count` servers. The stack kills them. */
 export type StartServers = (count: number, stack: AsyncDisposableStack) => Promise<TopicServer[]>;
 
-/** The leader is the first server, so a case can freeze another without causing an election. */
-export function hedgerowServers(startStore: StartStore): StartServers {
+/** The leader is the first server, so a case can freeze another without causing an election. Default: today's binary. */
+export function hedgerowServers(startStore: StartStore, binary?: string): StartServers {
   return async (count, stack) => {
     const store = await startStore(stack);
-    const members = await hedgerowMembers(store, await buildBinary(repository), count);
+    const members = await hedgerowMembers(store, binary ?? (await buildBinary(repository)), count);
     const { processes, leader } = await startMembers(members, stack);
     for (const { url } of members) {
       const client = createClient({ addresses: url });

@@ -205,6 +205,14 @@ def test_an_unchanged_integer_in_a_float_stays_an_integer_for_go(annotation: obj
     assert repr(stored_item(key_of(annotation, None, stored))) == repr(stored)
 
 
+@pytest.mark.parametrize("annotation", [list[float], pydantic.RootModel[list[float]]])
+def test_a_large_float_without_an_exponent_arrives_as_that_float(
+    annotation: object, caplog: pytest.LogCaptureFixture
+) -> None:
+    assert Echo(annotation).call_with_json([123456789012345670000]) == [1.2345678901234567e20]
+    assert caplog.messages == []
+
+
 def test_a_changed_time_and_another_member_of_a_union_get_nothing_of_the_stored_value() -> None:
     later = datetime(2031, 1, 2, tzinfo=UTC)
     assert stored_item(key_of(datetime, later, "2030-01-02T12:00:00.123456789Z")) == later.isoformat()

@@ -5,6 +5,7 @@ Both directions check each value, and copy each list and dict. So a handler cann
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence
+from decimal import Decimal
 from enum import Enum
 from itertools import chain
 from types import NoneType
@@ -106,6 +107,8 @@ class ScalarConverter(Converter):
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         value = self._convert(tree)
+        if self._kind is float and type(value) is int and is_text_of_float(value):
+            value = float(value)
         if value is not tree:
             decoding.is_exact = False
         return value
@@ -126,6 +129,11 @@ class ScalarConverter(Converter):
         if kind is int and type(value) is float and value.is_integer() and abs(value) < EXACT_INTEGERS:
             return int(value)
         raise self.misfit_error(value)
+
+
+def is_text_of_float(number: int) -> bool:
+    """JavaScript and Go write a float below 1e21 as its shortest digits and zeros, which may be another int."""
+    return abs(number) < 10**21 and Decimal(repr(float(number))) == number
 
 
 def tree_of_choice(value: object) -> object:

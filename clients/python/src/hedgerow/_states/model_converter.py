@@ -7,7 +7,7 @@ from typing import Any
 
 from .abstract_containers import AbstractContainers
 from .alterations import Alteration, has_nanoseconds, lost_nanoseconds, twin_of, unknown_field_alterations
-from .converters import Decoding, Encoding, MisfitError
+from .converters import Decoding, Encoding, MisfitError, is_text_of_float
 from .differences import Difference, differences
 from .json_text import dump_tree
 from .model_errors import model_error
@@ -91,6 +91,10 @@ def _read_back_error(difference: Difference) -> MisfitError:
     return MisfitError(problem, *difference.path, fix=_READ_BACK_FIX)
 
 
+def _is_rounded(number: int, value: float) -> bool:
+    return value != number and value == float(number) and not is_text_of_float(number)
+
+
 def _alterations_of(part: Part) -> Iterator[Alteration]:
     value, tree, _, record, field = part
     if record is not None:
@@ -100,7 +104,7 @@ def _alterations_of(part: Part) -> Iterator[Alteration]:
     elif isinstance(value, timedelta) and type(tree) in (int, float) and tree:
         fix = 'send a text such as "PT1M30S", since a Duration of Go counts nanoseconds'
         yield Alteration(tree, (), "is a number, which pydantic reads as seconds", fix, field)
-    elif type(value) is float and type(tree) is int and value != tree and value == float(tree):
+    elif type(value) is float and type(tree) is int and _is_rounded(tree, value):
         yield Alteration(tree, (), "is rounded to a float", "declare it as int", field)
 
 

@@ -211,6 +211,12 @@ def test_an_integer_that_a_model_rounds_gets_a_warning(caplog: pytest.LogCapture
     assert ["'items.1' is rounded to a float" in each for each in caplog.messages] == [True]
 
 
+def test_an_integer_that_would_arrive_as_another_float_gets_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+    assert Echo(float).call(10**400) == 10**400
+    Echo(float).call(123456789012345670000)
+    assert ["is read back as another value" in each for each in caplog.messages] == [True]
+
+
 class Address(pydantic.BaseModel, frozen=True):
     city: str = ""
     zip_code: str | None = pydantic.Field(default=None, alias="zip")

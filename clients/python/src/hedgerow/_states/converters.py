@@ -116,6 +116,7 @@ class ScalarConverter(Converter):
     def encode(self, value: Any, encoding: Encoding) -> Any:
         tree = self._convert(value)
         if type(tree) in SCALARS:
+            encoding.may_differ |= type(tree) is not self._kind  # a large integer for a float
             return tree
         encoding.may_differ = True
         return _TO_BASE_CLASS[self._kind](tree)

@@ -163,13 +163,25 @@ def test_a_sender_that_leaves_fails_the_handler(server: Node, ending: str, caplo
                 list(replies)
         assert listener.ends.get(timeout=LONG) == "failed"
         assert closed.wait(LONG)
-    assert caplog.text == ""
+    assert [each for each in caplog.messages if "its source yielded it after the stream had ended" not in each] == []
 
 
 def test_a_stream_that_is_dropped_unread_logs_a_warning(server: Node, caplog: pytest.LogCaptureFixture) -> None:
     with leading(server.url, on_stream=upper) as node:
         node.stream_to_leader(endless(threading.Event()))
         until(lambda: "stream_to_leader() was dropped unread" in caplog.text)
+
+
+def test_an_item_that_a_queue_gives_to_an_ended_stream_logs_a_warning(
+    server: Node, caplog: pytest.LogCaptureFixture
+) -> None:
+    queue = SimpleQueue[bytes]()
+    queue.put(b"first")
+    with leading(server.url, on_stream=lambda messages, _: [next(messages)]) as node:
+        assert list(node.stream_to_leader(iter(queue.get, None))) == [b"first"]
+        assert "was dropped" not in caplog.text
+        queue.put(b"late")
+        until(lambda: "a message was dropped, since its source yielded it after the stream had ended" in caplog.text)
 
 
 def test_a_timeout_ends_the_stream(server: Node) -> None:

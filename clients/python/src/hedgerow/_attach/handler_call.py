@@ -150,7 +150,7 @@ class HandlerCall:
         )
         self.has_started = True
         max_bytes = attachment.node.max_message_bytes
-        delivered = DeliveredStream(attachment.calls, stream.id, max_bytes, self.lost, self.abort)
+        delivered = DeliveredStream(attachment.calls, stream.id, max_bytes, stream.batch_bytes, self.lost, self.abort)
         return self._handler.function(delivered, stream_context)
 
     def _cancel_timer(self) -> None:

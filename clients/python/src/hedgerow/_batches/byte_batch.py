@@ -41,10 +41,11 @@ class BatchBuffer:
     a KeyboardInterrupt may falsify it until the next `take`, which measures the items itself.
     """
 
-    __slots__ = ("_bytes", "_items", "_max_item_bytes")
+    __slots__ = ("_bytes", "_items", "_max_bytes", "_max_item_bytes")
 
     def __init__(self, max_item_bytes: int) -> None:
         self._max_item_bytes = max_item_bytes
+        self._max_bytes = _MAX_ITEMS_BYTES
         self._items: list[bytes] = []
         self._bytes = 0
 
@@ -59,14 +60,18 @@ class BatchBuffer:
         """Returns False if the item is too large, or the buffer is full or closed."""
         size = len(item)
         total = self._bytes + size + _OFFSET_BYTES
-        if size > self._max_item_bytes or (total > _MAX_ITEMS_BYTES and self._items):
+        if size > self._max_item_bytes or (total > self._max_bytes and self._items):
             return False
         self._bytes = total
         self._items.append(item)
         return True
 
     def has_space(self, size: int) -> bool:
-        return not self._items or self._bytes + size + _OFFSET_BYTES <= _MAX_ITEMS_BYTES
+        return not self._items or self._bytes + size + _OFFSET_BYTES <= self._max_bytes
+
+    def follow_advice(self, batch_bytes: int) -> None:
+        """From now on the buffer is full at these bytes. 0: at the maximum."""
+        self._max_bytes = min(batch_bytes or _MAX_ITEMS_BYTES, _MAX_ITEMS_BYTES)
 
     def take(self) -> tuple[pb.ByteBatch, int]:
         """Removes the items of one batch. Returns it with their number."""

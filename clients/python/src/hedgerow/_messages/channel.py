@@ -1,5 +1,6 @@
 """One side of a stream, a sender's or a handler's. WriteStream and ReadStream carry it."""
 
+import itertools
 from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, Generator, Iterable, Iterator
 from typing import Generic
 
@@ -9,6 +10,7 @@ from .._batches.inbox import Inbox, Item
 from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import logger
 from .._runtime.clock import now
 from .._runtime.loop_thread import LoopThread
 from .._runtime.time_slice import TimeSlice
@@ -16,6 +18,7 @@ from .._runtime.wakeup import Wakeup
 from .._transport.calls import MAX_DURATION, Calls
 from .._transport.connection import Method
 from .._transport.service import Request, Response, Service
+from .idle_streams import NODE_WAIT, idle_streams_of
 
 Messages = Iterable[bytes | str]
 AsyncMessages = AsyncIterable[bytes | str] | Messages
@@ -24,8 +27,8 @@ _MAX_UNREAD_REPLIES, _MAX_UNREAD_MESSAGES = 16 * 1024 * 1024, 1024 * 1024
 """Bytes at which a sender and a handler stop reading. A sender may send everything before it reads."""
 _PART_BYTES = 64
 """The memory of a part besides its batch."""
-_NODE_WAIT = 2
-"""Seconds for which a node holds a call that it cannot serve yet."""
+_MIN_READ_TIMEOUT = 1
+"""Seconds that a read has besides the node's wait, even if a failed AwaitStreams has used up its time."""
 _KEEP_ALIVE_INTERVAL = 2
 """Seconds between the calls of a sender that does not read. A node ends a stream after 10 s without a call."""
 _FIRST_READ_TIMEOUT, _NEXT_READ_TIMEOUT = 2, 30
@@ -56,6 +59,7 @@ class Channel(Generic[Item]):
         convert: Callable[[pb.StreamPart], Iterator[Item]],
         *,
         is_sender: bool,
+        batch_bytes: int,
     ) -> None:
         self.inbox = inbox
         self._calls = calls
@@ -65,6 +69,7 @@ class Channel(Generic[Item]):
         self._is_sender = is_sender
         self._max_unread = _MAX_UNREAD_REPLIES if is_sender else _MAX_UNREAD_MESSAGES
         self._buffer = BatchBuffer(max_message_bytes)
+        self._buffer.follow_advice(batch_bytes)
         self._filled = Wakeup()
         self._is_dropped = False
 
@@ -72,17 +77,32 @@ class Channel(Generic[Item]):
         """Returns False if the other side takes no more messages. It then closes a generator, as after an error."""
         add, notify = self._buffer.add, self._filled.notify
         try:
-            for message in messages:
+            for message in () if self._is_dropped else messages:
                 if type(message) is not bytes:
                     message = bytes_of(message, "a message")
-                while not add(message):
-                    if self._buffer.is_closed or not loop.run(self._make_space(len(message))):
-                        return False
+                if not add(message) and not self._add_blocking(message, loop):
+                    return False
                 notify()
-            return True
+                if self._is_dropped:
+                    return False
+            return not self._is_dropped
         finally:
             if isinstance(messages, Generator):
                 messages.close()
+
+    def _add_blocking(self, message: bytes, loop: LoopThread) -> bool:
+        """Called when the buffer has refused the message. Returns False if the buffer is closed."""
+        if self._is_dropped:
+            self._warn_of_late_message()
+        while not self._buffer.is_closed and loop.run(self._make_space(len(message))):
+            if self._buffer.add(message):
+                return True
+        return False
+
+    def _warn_of_late_message(self) -> None:
+        """Reports a message that the stream had asked for before it ended. No iterator can take that request back."""
+        problem = "a message was dropped, since its source yielded it after the stream had ended"
+        logger.warning("%s: give each stream a source of its own, such as a list", problem)
 
     async def send_all(self, messages: AsyncMessages) -> bool:
         """The same for a task."""
@@ -92,12 +112,16 @@ class Channel(Generic[Item]):
             async for message in source:
                 if type(message) is not bytes:
                     message = bytes_of(message, "a message")
+                if self._is_dropped:
+                    self._warn_of_late_message()
                 while not add(message):
                     if not await self._make_space(len(message)):
                         return False
                 notify()
                 if now() > time_slice.ends_at:
                     await time_slice.yield_turn()
+                if self._is_dropped:
+                    return False
             return True
         finally:
             if isinstance(source, AsyncGenerator):
@@ -126,7 +150,7 @@ class Channel(Generic[Item]):
             self.inbox.changed.notify()
             sequence, is_last = sequence + 1, has_ended and not len(buffer)
             request = pb.WriteStreamRequest(
-                stream=self._id, sequence=sequence, messages=batch, end=is_last and self._is_sender
+                stream=self._id, sequence=sequence, messages=batch, end=is_last and self._is_sender, offers=True
             )
             while length or request.end:
                 response = await self._call(Service.write_stream, request)
@@ -135,28 +159,50 @@ class Channel(Generic[Item]):
                     self.drop_input()
                     return is_complete
                 if response.accepted:
+                    buffer.follow_advice(response.batch_bytes)
                     break
+                if response.full:
+                    await self._offer(batch)
         return True
+
+    async def _offer(self, batch: pb.ByteBatch) -> None:
+        """Waits until the node can take the batch."""
+        request = pb.ReadStreamRequest(stream=self._id, offered_bytes=max([1, *offsets_of(batch)[1:2]]))
+        while (await self._call(Service.read_stream, request)).full:
+            pass
 
     async def read(self) -> None:
         """Fills the inbox until the other side has ended. Raises the stream's failure."""
-        inbox, sequence = self.inbox, 0
-        while True:
-            interval = _KEEP_ALIVE_INTERVAL if self._is_sender else None
-            while not await inbox.changed.until(lambda: not self._is_inbox_full, interval):
-                await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id))
-            sequence += 1
-            response = await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id, sequence=sequence))
-            for part in response.parts:
-                batch = part.messages or pb.ByteBatch()
-                try:
-                    inbox.add(self._convert(part), len(batch.values) + len(batch.offsets) + _PART_BYTES)
-                except HedgerowError as error:
-                    raise _stream_error(error) from None
-            if response.failure is not None:
-                raise HedgerowError(response.failure.code, response.failure.message)
-            if response.end:
-                return
+        idle, spent = idle_streams_of(self._calls), 0.0
+        try:
+            for sequence in itertools.count(1):
+                response = await self._read_response(sequence, spent)
+                if response.end:
+                    return
+                if not response.idle:
+                    idle.leave(self._id)
+                if response.wants_receipt and self._is_inbox_full:
+                    await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id, received=sequence))
+                spent = await idle.wait(self._calls, self._id) if response.idle else 0
+        finally:
+            idle.leave(self._id)
+
+    async def _read_response(self, sequence: int, spent: float) -> pb.ReadStreamResponse:
+        """Waits while the inbox is full, and then adds the messages of the next response."""
+        inbox, interval = self.inbox, _KEEP_ALIVE_INTERVAL if self._is_sender else None
+        while not await inbox.changed.until(lambda: not self._is_inbox_full, interval):
+            await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id))
+        request = pb.ReadStreamRequest(stream=self._id, sequence=sequence)
+        response = await self._call(Service.read_stream, request, spent)
+        for part in response.parts:
+            batch = part.messages or pb.ByteBatch()
+            try:
+                inbox.add(self._convert(part), len(batch.values) + len(batch.offsets) + _PART_BYTES)
+            except HedgerowError as error:
+                raise _stream_error(error) from None
+        if response.failure is not None:
+            raise HedgerowError(response.failure.code, response.failure.message)
+        return response
 
     @property
     def _is_inbox_full(self) -> bool:
@@ -182,10 +228,12 @@ class Channel(Generic[Item]):
                     raise HedgerowError("too_large", "over 16 MiB of replies are unread: read them while you send")
         return not buffer.is_closed
 
-    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
-        timeout = min(self._calls.timeout + _NODE_WAIT, MAX_DURATION)
+    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request, spent: float = 0) -> Response:
+        """The timeout is shorter by the seconds that a failed AwaitStreams has spent."""
+        own = self._calls.timeout
+        timeout = min(max(own - spent, min(own, _MIN_READ_TIMEOUT)) + NODE_WAIT, MAX_DURATION)
         try:
-            return await transfer_call(self._calls, method, request, timeout, _NODE_WAIT)
+            return await transfer_call(self._calls, method, request, timeout, NODE_WAIT)
         except HedgerowError as error:
             raise _stream_error(error) from None
 

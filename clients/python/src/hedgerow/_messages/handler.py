@@ -24,6 +24,7 @@ class DeliveredStream:
     calls: Calls
     id: str
     max_message_bytes: int
+    batch_bytes: int
     lost: Signal
     abort: Callable[[HedgerowError], None]
     """Sets `lost`, and interrupts the handler."""
@@ -73,7 +74,15 @@ class _ServedStream:
 
     def __init__(self, stream: DeliveredStream) -> None:
         inbox = Inbox[bytes]()
-        self.channel = Channel(stream.calls, stream.id, stream.max_message_bytes, inbox, messages_of, is_sender=False)
+        self.channel = Channel(
+            stream.calls,
+            stream.id,
+            stream.max_message_bytes,
+            inbox,
+            messages_of,
+            is_sender=False,
+            batch_bytes=stream.batch_bytes,
+        )
         self._lost, self._abort = stream.lost, stream.abort
         self._failure: HedgerowError | None = None
         self._reading = stream.calls.start_task(self._read())

@@ -112,7 +112,9 @@ async def _carry(
                     cleanup.callback(Timer(timeout, lambda: inbox.fail(_timeout_error(timeout))).cancel)
                 opened = await transfer_call(calls, Service.open_stream, request)
                 id = opened.stream
-                channel = Channel(calls, id, opened.max_message_bytes, inbox, convert, is_sender=True)
+                channel = Channel(
+                    calls, id, opened.max_message_bytes, inbox, convert, is_sender=True, batch_bytes=opened.batch_bytes
+                )
                 cleanup.callback(channel.drop_input)
                 cleanup.callback(calls.start_task(write(channel)).cancel)
                 cleanup.callback(feeder(channel))

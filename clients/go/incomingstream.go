@@ -56,6 +56,7 @@ func (d *dispatcher) handleStream(ctx context.Context, h handling, message Messa
 	delivery, metadata := h.delivery, h.delivery.Stream.GetMetadata()
 	side := newStreamSide(ctx, d.process.Client, handlerName(delivery))
 	side.id, side.maxMessageBytes, side.isHandler = delivery.Stream.GetId(), int(d.attachment.settings.MaxMessageBytes), true
+	side.batchBytes.Store(delivery.Stream.GetBatchBytes())
 	var calls gate
 	calls.spawn(side.carry)
 	defer func() {

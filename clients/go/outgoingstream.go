@@ -89,6 +89,7 @@ func (c *Client) openStream(ctx context.Context, what string, request *pb.OpenSt
 	}
 	side := newStreamSide(ctx, c, what)
 	side.id, side.maxMessageBytes = opened.Stream, int(opened.MaxMessageBytes)
+	side.batchBytes.Store(opened.BatchBytes)
 	go func() {
 		defer c.calls.leave()
 		stopFollowing := context.AfterFunc(c.jobsEnded, func() { side.cancel(closedError()) })

@@ -5,6 +5,7 @@ package hedgerow
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"io"
 	"time"
 
@@ -23,8 +24,9 @@ func (s *streamSide) carry() {
 	<-loops.close()
 }
 
-func (s *streamSide) pollPolicy() policy {
-	timeout := max(s.client.timeout, minAttemptTime) + streamPollTime
+// pollPolicy has a timeout that is shorter by the time that a failed AwaitStreams has spent.
+func (s *streamSide) pollPolicy(spent time.Duration) policy {
+	timeout := max(s.client.timeout-spent, minAttemptTime) + streamPollTime
 	return policy{what: s.what, timeout: timeout, longPoll: streamPollTime, allowedInClose: true}
 }
 
@@ -35,7 +37,7 @@ func (s *streamSide) keepWriting(ctx context.Context) {
 		if !ok {
 			return
 		}
-		request := &pb.WriteStreamRequest{Stream: s.id, Sequence: sequence, Messages: batch.wire(), End: isLast}
+		request := &pb.WriteStreamRequest{Stream: s.id, Sequence: sequence, Messages: batch.wire(), End: isLast, Offers: true}
 		if !s.write(ctx, request) || isLast {
 			return
 		}
@@ -65,7 +67,7 @@ func (s *streamSide) takeUnsent(batch *batchBuilder) (isLast, ok bool) {
 // write repeats a request until the node accepts it. It returns false if no further request may follow.
 func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) bool {
 	for {
-		response, err := callSince070(ctx, s.client, s.pollPolicy(), api.WriteStream, request)
+		response, err := callSince070(ctx, s.client, s.pollPolicy(0), api.WriteStream, request)
 		switch {
 		case err != nil:
 			s.end(s.brokenError(asError(err)))
@@ -74,9 +76,35 @@ func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) 
 			s.refuse()
 			return false
 		case response.Accepted:
+			s.batchBytes.Store(response.BatchBytes)
 			return true
+		case response.Full && !s.offer(ctx, request.Messages):
+			return false
 		}
 	}
+}
+
+// offer waits until the node can take the batch. It returns false if the stream is over.
+func (s *streamSide) offer(ctx context.Context, batch *pb.ByteBatch) bool {
+	request := &pb.ReadStreamRequest{Stream: s.id, OfferedBytes: 1}
+	if offsets := batch.GetOffsets(); len(offsets) > offsetBytes {
+		request.OfferedBytes = max(1, binary.LittleEndian.Uint32(offsets[offsetBytes:]))
+	}
+	for {
+		if response := s.read(ctx, request, 0); !response.GetFull() {
+			return response != nil
+		}
+	}
+}
+
+// read returns nil if the call has failed for good, and then ends the stream.
+func (s *streamSide) read(ctx context.Context, request *pb.ReadStreamRequest, spent time.Duration) *pb.ReadStreamResponse {
+	response, err := callSince070(ctx, s.client, s.pollPolicy(spent), api.ReadStream, request)
+	if err != nil {
+		s.end(s.brokenError(asError(err)))
+		return nil
+	}
+	return response
 }
 
 // refuse notes that the other side takes no more messages. A sender then reads the reason.
@@ -91,29 +119,44 @@ func (s *streamSide) refuse() {
 }
 
 func (s *streamSide) keepReading(ctx context.Context) {
-	for sequence := uint64(1); ; {
-		isFull, ok := s.awaitNextRead()
-		if !ok {
+	idle := &s.client.idleStreams
+	defer idle.leave(s.id)
+	var spent time.Duration
+	for sequence := uint64(1); s.awaitNextRead(ctx); sequence++ {
+		response := s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Sequence: sequence}, spent)
+		if response == nil || !s.accept(response) {
 			return
 		}
-		request := &pb.ReadStreamRequest{Stream: s.id}
-		if !isFull {
-			request.Sequence = sequence
-			sequence++
+		if response.Idle {
+			spent = idle.wait(ctx, s)
+			continue
 		}
-		response, err := callSince070(ctx, s.client, s.pollPolicy(), api.ReadStream, request)
-		if err != nil {
-			s.end(s.brokenError(asError(err)))
-			return
-		}
-		if !isFull && !s.accept(response) {
-			return
+		spent = 0
+		idle.leave(s.id)
+		if response.WantsReceipt && s.isFull() {
+			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: sequence}, 0)
 		}
 	}
 }
 
-// awaitNextRead waits while the buffer is full: a sender for at most streamPollTime. ok is false if the stream is over.
-func (s *streamSide) awaitNextRead() (isFull, ok bool) {
+func (s *streamSide) isFull() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isFullLocked()
+}
+
+// awaitNextRead waits while the buffer is full, and keeps a sender's stream alive. It returns false if the stream is over.
+func (s *streamSide) awaitNextRead(ctx context.Context) bool {
+	for {
+		if isFull, ok := s.awaitCapacity(); !ok || !isFull {
+			return ok
+		}
+		s.read(ctx, &pb.ReadStreamRequest{Stream: s.id}, 0)
+	}
+}
+
+// awaitCapacity waits while the buffer is full: a sender for at most streamPollTime. ok is false if the stream is over.
+func (s *streamSide) awaitCapacity() (isFull, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for due := time.Now().Add(streamPollTime); s.resultLocked() == nil; {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
@@ -35,6 +36,8 @@ type streamSide struct {
 	id              string
 	maxMessageBytes int
 	isHandler       bool
+	// The node's latest advice for the size of a batch. Zero: none.
+	batchBytes atomic.Uint32
 	// The context of the user or the delivery.
 	parent context.Context
 	// Ends with parent, and with the result.
@@ -96,7 +99,7 @@ func (s *streamSide) send(message []byte) error {
 			return newError(ErrTooLarge, nil, "a message has %d bytes: send at most %d, %s", len(message), s.maxMessageBytes, fix)
 		case s.isRefused && s.isFullLocked():
 			return io.EOF // the result is behind the unread replies
-		case !s.isRefused && s.unsent.fits(message):
+		case !s.isRefused && s.fitsLocked(message):
 			if s.unsent.isEmpty() && !s.isWriting {
 				s.changed.fire()
 			}
@@ -105,6 +108,11 @@ func (s *streamSide) send(message []byte) error {
 		}
 		s.awaitSpaceLocked(&stall)
 	}
+}
+
+func (s *streamSide) fitsLocked(message []byte) bool {
+	advised, bytes := int(s.batchBytes.Load()), len(s.unsent.values)+len(s.unsent.offsets)+len(message)
+	return s.unsent.fits(message) && (advised == 0 || bytes <= advised || s.unsent.isEmpty())
 }
 
 // replyStall follows a send that waits while the buffer of replies is full.

@@ -15,12 +15,12 @@ export async function serveStream(
   { delivery: { stream, from }, grant, operation, maxReplyBytes }: OpenDelivery,
   handler: StreamHandler,
 ): Promise<void> {
-  const { id = "", metadata = {} } = stream ?? {};
+  const { id = "", metadata = {}, batchBytes = 0 } = stream ?? {};
   const side = new StreamSide(calls, "handler", "the handler's stream");
   const signal = checkOnRead(side.signal, () => grant?.signal.aborted);
   const context: StreamContext = { id: metadata.id ?? "", metadata, from, signal };
   const messages = side.read((part) => part.messages);
-  const outgoing = side.start(id, maxReplyBytes);
+  const outgoing = side.start(id, maxReplyBytes, batchBytes);
   operation.onEnd((reason) => side.abort(reason));
   /** The replies before an error are sent too. */
   const flush = async () => {

@@ -158,7 +158,7 @@ export function createRemoteParts(
     worker,
     processZone,
   });
-  const transfers = transferCallsOf(calls, timeoutMs, shutdown);
+  const transfers = transferCallsOf(calls, timeoutMs, shutdown, logger);
   const spillWriters = new OpenWriters(logger);
   return {
     runtime,

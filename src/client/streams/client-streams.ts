@@ -74,11 +74,13 @@ export class ClientStreams {
     lifetime.onEnd((reason) =>
       side.fail(isOpen ? interruptedError(lifetime.what, reason) : reason),
     );
-    const { stream, maxMessageBytes } = await this.calls.call("openStream", opening, { signal });
+    const { stream, maxMessageBytes, batchBytes } = await this.calls.call("openStream", opening, {
+      signal,
+    });
     if (signal.aborted) return this.#free(stream);
     isOpen = true;
     onAbort(signal, () => this.#free(stream));
-    const outgoing = side.start(stream, maxMessageBytes);
+    const outgoing = side.start(stream, maxMessageBytes, batchBytes);
     await outgoing.sendAll(input);
     outgoing.end();
   }

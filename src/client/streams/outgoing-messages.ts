@@ -1,6 +1,6 @@
 import type { StreamInput } from "../../api/messages.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
-import { BatchBuilder } from "../../rpc/byte-batch.ts";
+import { BatchBuilder, BatchItems } from "../../rpc/byte-batch.ts";
 import { itemBytesOf } from "../items/item-bytes.ts";
 import { ItemPacer } from "../items/item-pacer.ts";
 import type { StreamAccess } from "./stream-access.ts";
@@ -10,6 +10,10 @@ export interface OutgoingMessagesOptions {
   /** Names a message in errors. */
   readonly what: string;
   readonly maxMessageBytes: number;
+  /** The node's advice for the size of the first batches; 0: none. */
+  readonly batchBytes: number;
+  /** Called when the input yields a message after the stream's end. */
+  onLateMessage(): void;
   /** Called when a message begins or ceases to wait for the buffer. */
   onBlockedChange(isBlocked: boolean): void;
   /** Called when a call has failed for good. */
@@ -20,6 +24,8 @@ export interface OutgoingMessagesOptions {
 export class OutgoingMessages {
   readonly #changed: ConditionVariable;
   #filling = new BatchBuilder();
+  /** The node's latest advice; 0: none. */
+  #batchBytes: number;
   #sequence = 0n;
   #isWriting = false;
   #isEndDue = false;
@@ -29,6 +35,7 @@ export class OutgoingMessages {
 
   constructor(private readonly options: OutgoingMessagesOptions) {
     this.#changed = new ConditionVariable(options.access.calls.clock);
+    this.#batchBytes = options.batchBytes;
   }
 
   /**
@@ -55,6 +62,7 @@ export class OutgoingMessages {
           leaving ??= Promise.resolve();
           return;
         }
+        if (this.#isStopped) this.options.onLateMessage();
         const pending = this.#tryAdd(value) ? pacer.pass() : this.#addLater(value);
         if (pending !== undefined) await pending;
       }
@@ -87,7 +95,11 @@ export class OutgoingMessages {
   #tryAdd(message: unknown): boolean {
     if (this.#isStopped) return true;
     const bytes = itemBytesOf(this.options.what, message, this.options.maxMessageBytes);
-    if (!this.#filling.fits(bytes.length)) return false;
+    const isAdvisedFull =
+      this.#batchBytes > 0 &&
+      this.#filling.length > 0 &&
+      this.#filling.bytes + bytes.length > this.#batchBytes;
+    if (isAdvisedFull || !this.#filling.fits(bytes.length)) return false;
     this.#filling.add(bytes);
     this.#startWriting();
     return true;
@@ -123,12 +135,24 @@ export class OutgoingMessages {
   async #write(batch: BatchBuilder): Promise<void> {
     const { calls, id: stream, signal } = this.options.access;
     const end = this.#isEndDue;
-    const request = { stream, sequence: ++this.#sequence, messages: batch.toWire(), end };
+    const messages = batch.toWire();
+    const request = { stream, sequence: ++this.#sequence, messages, end, offers: true };
     this.#isEndDue = false;
     for (;;) {
-      const { accepted, closed } = await calls.call("writeStream", request, { signal });
+      const { accepted, closed, full, batchBytes } = await calls.call("writeStream", request, {
+        signal,
+      });
       if (closed) this.stop();
+      if (accepted) this.#batchBytes = batchBytes;
       if (accepted || closed) return;
+      if (full) await this.#offer(new BatchItems(messages).at(0).length);
     }
+  }
+
+  /** Waits until the node can take a batch whose first message has this size. */
+  async #offer(bytes: number): Promise<void> {
+    const { calls, id: stream, signal } = this.options.access;
+    const request = { stream, offeredBytes: Math.max(1, bytes) };
+    while ((await calls.call("readStream", request, { signal })).full);
   }
 }

@@ -1,10 +1,13 @@
 import { type ErrorCode, HedgerowError } from "../../errors.ts";
 import type { StreamFailure, StreamPart } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { warnOfLateMessage } from "../../portable/late-message.ts";
 import { BatchItems } from "../../rpc/byte-batch.ts";
 import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
+import { onAbort } from "../../runtime/abort.ts";
 import { failureFromWire } from "../cluster/from-wire.ts";
 import { type ItemBatch, ItemIterator } from "../items/item-iterator.ts";
 import type { TransferCalls } from "../transport/transfer-calls.ts";
+import { IdleStreams } from "./idle-streams.ts";
 import { OutgoingMessages } from "./outgoing-messages.ts";
 import { StallTimer } from "./stall-timer.ts";
 import type { StreamAccess } from "./stream-access.ts";
@@ -49,14 +52,16 @@ export class StreamSide {
     return this.#over.signal;
   }
 
-  /** Begins to read the stream with this id. Returns its other direction. */
-  start(id: string, maxMessageBytes: number): OutgoingMessages {
+  /** Begins to read the stream with this id. Returns its other direction. `batchBytes` is the node's advice, or 0. */
+  start(id: string, maxMessageBytes: number, batchBytes: number): OutgoingMessages {
     const access = { calls: this.calls, id, signal: this.signal };
     const onFailure = (error: unknown) => this.fail(this.#cutError(HedgerowError.from(error)));
     this.#outgoing = new OutgoingMessages({
       access,
       what: this.role === "sender" ? "message" : "reply",
       maxMessageBytes,
+      batchBytes,
+      onLateMessage: () => warnOfLateMessage(this.calls.logger, this.what),
       onFailure,
       onBlockedChange: (isBlocked) => {
         this.#isSendBlocked = isBlocked;
@@ -64,6 +69,7 @@ export class StreamSide {
       },
     });
     this.#readAll(access).catch(onFailure);
+    onAbort(this.signal, () => IdleStreams.of(this.calls).leave(id));
     return this.#outgoing;
   }
 
@@ -115,17 +121,24 @@ export class StreamSide {
   }
 
   async #readAll({ calls, id: stream, signal }: StreamAccess): Promise<void> {
+    const idle = IdleStreams.of(calls);
+    let spentMs = 0;
     for (let sequence = 1n; !this.#unread.hasEnded;) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();
         if (isKeepAliveDue) await calls.call("readStream", { stream, sequence: 0n }, { signal });
         continue;
       }
-      const response = await calls.call("readStream", { stream, sequence: sequence++ }, { signal });
+      const response = await calls.call("readStream", { stream, sequence }, { signal, spentMs });
+      if (!response.idle) idle.leave(stream);
       if (this.#unread.hasEnded) return;
       for (const part of response.parts) this.#unread.add(partOf(part));
       this.#checkStall();
       if (response.end) this.#onEnd(response.failure);
+      else if (response.wantsReceipt && this.#unread.isFull)
+        await calls.call("readStream", { stream, received: sequence }, { signal });
+      spentMs = response.idle ? await idle.wait(stream, signal) : 0;
+      sequence++;
     }
   }
 

@@ -4,6 +4,7 @@ import type { HedgerowError } from "../../errors.ts";
 import {
   AcquireLockRequestSchema,
   AcquireSemaphoreRequestSchema,
+  AwaitStreamsRequestSchema,
   HedgerowService,
   ReadStreamRequestSchema,
   WriteStreamRequestSchema,
@@ -39,6 +40,8 @@ const RETRIES_WITHOUT_DEADLINE = 20;
 const RECOVERED_MS = 5_000;
 /** Timeout for finding the leader among the nodes, in milliseconds. It is short, since that only saves a hop. */
 const LOCATE_TIMEOUT_MS = 1_000;
+
+const STREAM_POLLS = [ReadStreamRequestSchema, WriteStreamRequestSchema, AwaitStreamsRequestSchema];
 
 /** How a call is repeated. */
 interface AttemptRules {
@@ -217,8 +220,7 @@ function shareMs(remainingMs: number, { request, maxAttemptMs = Infinity }: Atte
 
 /** Milliseconds that a request for a lock, a permit or a stream lets the node wait. */
 function waitMsOf(request: unknown): number {
-  if (isMessage(request, ReadStreamRequestSchema) || isMessage(request, WriteStreamRequestSchema))
-    return STREAM_WAIT_MS;
+  if (STREAM_POLLS.some((schema) => isMessage(request, schema))) return STREAM_WAIT_MS;
   const isClaim =
     isMessage(request, AcquireLockRequestSchema) ||
     isMessage(request, AcquireSemaphoreRequestSchema);

@@ -6,6 +6,7 @@ import { textOf } from "../../../src/portable/message-data.ts";
 import { BatchBuilder, BatchItems, type WireBatch } from "../../../src/rpc/byte-batch.ts";
 import { onAbort } from "../../../src/runtime/abort.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 
 type Name = Parameters<TransferCalls["call"]>[0];
 type Methods = typeof HedgerowService.method;
@@ -21,6 +22,7 @@ export interface ScriptedCall<N extends Name> {
 /** The calls of spill stores and streams on a manual clock. */
 export class ScriptedTransfers implements TransferCalls {
   readonly clock = new ManualClock();
+  readonly logger = new RecordingLogger();
   readonly shutdown = new AbortController().signal;
   readonly #calls: { readonly name: Name; readonly call: unknown }[] = [];
 

@@ -22,6 +22,40 @@ async function openStream(input: StreamInput, options?: StreamOptions) {
   return { calls, streams, replies };
 }
 
+test("a message that the input yields after the stream has failed is reported", async () => {
+  const late = Promise.withResolvers<string>();
+  async function* input() {
+    yield await late.promise;
+  }
+  const { calls, replies } = await openStream(input());
+  await calls.last("readStream").fail("not_found");
+  expect([await outcomeOf(replies), calls.logger.lines]).toEqual([["outcome_unknown"], []]);
+  await settled(late.resolve("late"));
+  expect(calls.logger.lines).toEqual([expect.stringContaining("a message was dropped")]);
+});
+
+test("idle streams share one call for each node and 100 streams, and only the ready one reads", async () => {
+  const { calls, streams } = scriptedStreams();
+  const ids = [...Array.from({ length: 101 }, (_, i) => `${i}@a:1`), "0@b:1"];
+  for (const stream of ids) {
+    streams.toLeader([]);
+    await calls.last("openStream").respond({ ...OPENED, stream });
+    await calls.last("readStream").respond({ idle: true });
+  }
+  for (const call of calls.all("awaitStreams")) await call.respond({});
+  const shared = calls.all("awaitStreams").slice(3);
+  expect(shared.map(({ request }) => request.streams)).toEqual([
+    ids.slice(0, 100),
+    ["100@a:1"],
+    ["0@b:1"],
+  ]);
+  for (const read of calls.all("readStream")) await read.respond({ idle: true });
+  const reads = calls.all("readStream").length;
+  await shared[0]?.respond({ ready: ["7@a:1"] });
+  expect(calls.all("readStream").slice(reads)).toMatchObject([{ request: { stream: "7@a:1" } }]);
+  expect(calls.last("awaitStreams").request.streams).toHaveLength(99);
+});
+
 /** An input that never ends, and notes when it is left. */
 function endlessInput() {
   const seen = { isLeft: false };

@@ -30,6 +30,7 @@ import { SUBSCRIPTIONS } from "./cases/subscriptions.ts";
 import { TASKS } from "./cases/tasks.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
 import { UNREAD_REPLIES } from "./cases/unread-replies.ts";
+import { WAITING_STREAMS } from "./cases/waiting-streams.ts";
 import { UPDATES } from "./cases/updates.ts";
 import { WATCH_STARTS } from "./cases/watch-starts.ts";
 import { WATCHES } from "./cases/watches.ts";
@@ -70,6 +71,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "spill readers": SPILL_READERS,
   "senders of streams": STREAM_SENDERS,
   "unread replies of streams": UNREAD_REPLIES,
+  "waiting streams": WAITING_STREAMS,
   "handlers of streams": STREAM_HANDLERS,
 };
 

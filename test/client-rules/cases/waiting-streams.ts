@@ -1,0 +1,83 @@
+// Streams that wait: for messages in a shared call, and for the memory of their node.
+import type { Case, Response, Step } from "../case.ts";
+import { DONE, unknownMethodErrors } from "./responses.ts";
+import { ACCEPTED, CLOSE, END, messages, read, sending, write } from "./stream-node.ts";
+
+const IDLE = "sleep:3600000";
+const NO_MESSAGE: Response = { message: { idle: true } };
+const FULL: Response = { message: { full: true } };
+const ENDS: Step[] = [{ respondTo: "read", respond: messages("", END) }, { returns: null }, CLOSE];
+
+function awaits(respond: Response = "nothing") {
+  return { request: "AwaitStreams", with: { streams: ["s"] }, as: "await", respond } as const;
+}
+
+function offer(offeredBytes: number, respond: Response) {
+  return { request: "ReadStream", with: { sequence: null, offeredBytes }, respond } as const;
+}
+
+export const WAITING_STREAMS: readonly Case[] = [
+  {
+    name: "an idle stream waits in AwaitStreams, and reads again when it is ready",
+    steps: [
+      [...sending(IDLE), read(1, NO_MESSAGE), awaits(), { passMs: 2_000 }],
+      [{ respondTo: "await", respond: DONE }, awaits({ message: { ready: ["s"] } })],
+      [{ ...read(2, messages("x")), afterMs: 0 }, { yields: "x" }, read(3), ...ENDS],
+    ],
+  },
+  {
+    name: "a canceled idle stream aborts its AwaitStreams",
+    steps: [
+      [...sending("sleep:100"), read(1, NO_MESSAGE), awaits(), { cancel: "streamToLeader" }],
+      [{ fails: "canceled" }, { aborts: "await", afterMs: 0 }, CLOSE, { passMs: 500 }],
+    ],
+  },
+  {
+    name: "after an older node has refused AwaitStreams, a stream reads by itself for 10 s",
+    steps: [
+      [...sending(IDLE), read(1, NO_MESSAGE)],
+      awaits(unknownMethodErrors("AwaitStreams")["an older release"] as Response),
+      ...[2, 3, 4, 5].map((sequence): Step[] => [
+        { ...read(sequence), afterMs: 0 },
+        { passMs: 2_600 },
+        { respondTo: "read", respond: NO_MESSAGE },
+      ]),
+      [awaits({ message: { ready: ["s"] } }), read(6), ...ENDS],
+    ],
+  },
+  {
+    name: "if the node of an idle stream is silent, the stream fails as soon as with a read of its own",
+    steps: [
+      [...sending(IDLE), read(1, NO_MESSAGE), awaits()],
+      { whenever: "AwaitStreams", respond: "nothing" },
+      { whenever: "ReadStream", respond: "nothing" },
+      [{ fails: "outcome_unknown", afterMs: { min: 10_000, max: 12_500 } }, CLOSE],
+    ],
+  },
+  {
+    name: "after full, a batch is offered without its messages, and sent again when the node can take it",
+    steps: [
+      [...sending(`a:5000 ${IDLE}`), read(1), write(1, "a:5000", FULL)],
+      [offer(5_000, FULL), offer(5_000, DONE), write(1, "a:5000"), ...ENDS],
+    ],
+  },
+  {
+    name: "batches follow the size that the node advises",
+    steps: [
+      [...sending(`a sleep:10 b:4000 sleep:10 c:4000 d:4000 e:4000 ${IDLE}`), read(1)],
+      write(1, "a", { message: { accepted: true, batchBytes: 10_000 } }),
+      [write(2, "b:4000", "nothing"), { passMs: 500 }],
+      [{ respondTo: "write", respond: ACCEPTED }, write(3, "c:4000 d:4000", "nothing")],
+      [{ passMs: 500 }, { respondTo: "write", respond: ACCEPTED }, write(4, "e:4000"), ...ENDS],
+    ],
+  },
+  {
+    name: "a side that stops reading confirms its last response if the node wants that",
+    steps: [
+      sending(IDLE, { pausesMs: [1_000] }),
+      read(1, messages(`x:${2 ** 24}`, { wantsReceipt: true })),
+      { request: "ReadStream", with: { sequence: null, received: "1" }, afterMs: 0, respond: DONE },
+      [{ yields: `x:${2 ** 24}` }, read(2), ...ENDS],
+    ],
+  },
+];

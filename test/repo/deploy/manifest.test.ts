@@ -138,6 +138,7 @@ test("--mode library runs the service alone, with the peer port closed to others
     HEDGEROW_STORE: STORE,
     HEDGEROW_LOCK_NAME: "hedgerow",
     HEDGEROW_NAME: "pod-1",
+    HEDGEROW_SPILL_MEMORY: "128MiB",
   });
   const { labels } = resources.Deployment.spec.template.metadata;
   const rules: unknown = resources.NetworkPolicy.spec.ingress;

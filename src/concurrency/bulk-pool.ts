@@ -11,7 +11,7 @@ const MIN_BATCH_BYTES = 8 * 1024;
 export interface BulkPoolOptions {
   readonly clock: Clock;
   /** Infinity without a container's limit. */
-  readonly limit: number;
+  readonly limit: () => number;
   /** Counts a change of the used bytes in the node's budget. */
   readonly onChange: (bytes: number) => void;
   /** Called when work begins to wait for memory. */
@@ -52,21 +52,21 @@ export class BulkPool {
   constructor(private readonly options: BulkPoolOptions) {}
 
   get isLimited(): boolean {
-    return this.options.limit !== Infinity;
+    return this.options.limit() !== Infinity;
   }
 
   /** Whether data may be taken that no reader has asked for. */
   get isAmple(): boolean {
-    return this.#used < AHEAD_SHARE * this.options.limit && this.#waiters.size === 0;
+    return this.#used < AHEAD_SHARE * this.options.limit() && this.#waiters.size === 0;
   }
 
   get isBelowLimit(): boolean {
-    return this.#used < this.options.limit;
+    return this.#used < this.options.limit();
   }
 
   /** Bytes that each stream may hold for a waiting reader, even in a full pool. */
   get batchBytes(): number {
-    const share = (BATCHES_SHARE * this.options.limit) / Math.max(1, this.streams);
+    const share = (BATCHES_SHARE * this.options.limit()) / Math.max(1, this.streams);
     return Math.max(MIN_BATCH_BYTES, Math.floor(share));
   }
 
@@ -74,7 +74,7 @@ export class BulkPool {
   change(bytes: number): void {
     this.#used += bytes;
     this.options.onChange(bytes);
-    if (bytes < 0) this.#admitSoon();
+    if (bytes < 0) this.admitSoon();
   }
 
   /** Takes the bytes at once, or else in FIFO order. Only in that case it calls `onGranted`. */
@@ -98,8 +98,8 @@ export class BulkPool {
     };
   }
 
-  /** Waits for the end of the turn, since released bytes often only pass to their next holder in this pool. */
-  #admitSoon(): void {
+  /** Admits the waiters that fit. Waits for the end of the turn, since released bytes often only pass to their next holder in this pool. */
+  admitSoon(): void {
     if (this.#waiters.size === 0) return;
     this.#admission ??= this.options.clock.schedule(0, () => {
       this.#admission = null;

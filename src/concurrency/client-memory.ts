@@ -60,8 +60,6 @@ export interface MemoryWaiter {
  * largest request also passes a small budget.
  */
 export class ClientMemory {
-  /** Infinity without a container's limit. */
-  readonly limit: number;
   /** `bulk`: the data of streams and spill batches. No other use is refused for it. */
   readonly used: Record<MemoryUse | "bulk", number> = {
     watches: 0,
@@ -76,6 +74,7 @@ export class ClientMemory {
   readonly batches: BulkPool;
   /** Work that got `overloaded`. */
   refusals = 0;
+  #limit: number;
   readonly #waiters = new Set<MemoryWaiter>();
   /** All refusals share one error, so the refused items of a feed share one response. */
   #error: HedgerowError | null = null;
@@ -87,14 +86,30 @@ export class ClientMemory {
   constructor(
     private readonly clock: Clock,
     private readonly logger: Logger,
-    private readonly limits: MemoryLimits = NO_MEMORY_LIMIT,
+    private limits: MemoryLimits = NO_MEMORY_LIMIT,
   ) {
-    const left = limits.containerBytes - limits.spillBytes - NODE_BYTES;
-    this.limit = Math.max(MIN_BYTES, Math.floor(left * LIVE_SHARE));
+    this.#limit = budgetOf(limits);
     const stage = (): BulkPool => this.#newPool(BULK_SHARES.stage);
     this.senders = { incoming: stage(), outgoing: stage() };
     this.handlers = { incoming: stage(), outgoing: stage() };
     this.batches = this.#newPool(BULK_SHARES.batches);
+  }
+
+  /** Infinity without a container's limit. */
+  get limit(): number {
+    return this.#limit;
+  }
+
+  /** Follows a new limit of the container. Work beyond a lower budget continues. */
+  resize(containerBytes: number): void {
+    this.limits = { ...this.limits, containerBytes };
+    this.#limit = budgetOf(this.limits);
+    this.#error = null;
+    // Waiting work may fit now.
+    this.release("responses", 0);
+    const { senders, handlers, batches } = this;
+    for (const pool of [...Object.values(senders), ...Object.values(handlers), batches])
+      pool.admitSoon();
   }
 
   /** Maximum bytes of the reserved and unread replies to unary calls. */
@@ -208,7 +223,7 @@ export class ClientMemory {
   #newPool(share: number): BulkPool {
     return new BulkPool({
       clock: this.clock,
-      limit: this.limit * share,
+      limit: () => this.limit * share,
       onChange: (bytes) => this.countBulk(bytes),
       onWait: () => this.#warn(),
     });
@@ -220,4 +235,8 @@ export class ClientMemory {
     const fix = "raise that limit, lower spillMemory (--spill-memory), or add nodes";
     return `the node is short of memory for clients, who may use ${budget}: ${fix}`;
   }
+}
+
+function budgetOf({ containerBytes, spillBytes }: MemoryLimits): number {
+  return Math.max(MIN_BYTES, Math.floor((containerBytes - spillBytes - NODE_BYTES) * LIVE_SHARE));
 }

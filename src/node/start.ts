@@ -18,6 +18,7 @@ import { NO_STORE } from "../store/open.ts";
 import { resolveAll } from "./address.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
+import { followMemoryLimit } from "./follow-memory-limit.ts";
 import { findCluster } from "./find-cluster.ts";
 import type { NodeConfig } from "./config.ts";
 import { type ClientParts, Core, type NodeDependencies } from "./core.ts";
@@ -198,6 +199,7 @@ async function startParts(
     store === null
       ? undefined
       : await checked.openGoNodes?.({ ...config, store, peers, maxMessageBytes });
+  const containerBytes = checked.memoryLimit ?? containerMemoryBytes();
   const core = new Core(config, {
     runtime,
     store: goNodes?.store ?? store,
@@ -209,7 +211,7 @@ async function startParts(
       ...processLimits(),
       ...(checked.memoryLimit && { memoryLimitBytes: checked.memoryLimit }),
     }),
-    containerBytes: checked.memoryLimit ?? containerMemoryBytes(),
+    containerBytes,
     createAttachServer: checked.createAttachServer,
   });
   const { route } = checked;
@@ -231,6 +233,12 @@ async function startParts(
   );
   opening.defer(() => listener.stop());
   opening.defer(() => core.stop());
+  if (!checked.memoryLimit)
+    opening.defer(
+      outsideTraces(() =>
+        followMemoryLimit(core.clientMemory, containerBytes, runtime.clock, logger),
+      ),
+    );
   processNode.drainMs = () => {
     const workMs = (route?.drainMs ?? 0) + (store === null ? 0 : core.schedules.graceMs);
     return Math.max(workMs, core.spill.host.stores > 0 ? DEPARTURE_MS : 0);

@@ -23,8 +23,12 @@ export class MemoryLimit implements Disposable {
 
   constructor(mib: number) {
     mkdirSync(this.#group);
-    writeFileSync(join(this.#group, "memory.limit_in_bytes"), String(mib * 2 ** 20));
+    this.resize(mib);
     writeFileSync(join(this.#group, "memory.swappiness"), "0");
+  }
+
+  resize(mib: number): void {
+    writeFileSync(join(this.#group, "memory.limit_in_bytes"), String(mib * 2 ** 20));
   }
 
   /** A command with these words before it starts in the cgroup, and so finds its limit. */

@@ -69,12 +69,11 @@ const RESUMABLE: ReadonlySet<DescMethod> = new Set([
 /** Returns the meter for a call of the path; undefined if the call is not counted. */
 export type CallMeters = (path: string) => CallMeter | undefined;
 
-/** undefined without a memory limit, so calls then cost no further work. */
-export function callMeters(memory: ClientMemory, clock: Clock): CallMeters | undefined {
-  if (memory.limit === Infinity) return undefined;
+/** Without a memory limit no call is counted, so calls then cost no further work. */
+export function callMeters(memory: ClientMemory, clock: Clock): CallMeters {
   const blocked = new BlockedStreams(memory, clock);
   return (path) => {
-    if (ALWAYS_ADMITTED.has(path) || isOpen(path)) return undefined;
+    if (memory.limit === Infinity || ALWAYS_ADMITTED.has(path) || isOpen(path)) return undefined;
     return new CallMeter(memory, blocked, path);
   };
 }

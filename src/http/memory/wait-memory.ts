@@ -18,7 +18,7 @@ interface AcquireRequest {
 
 /** Counts the calls that may wait for a lock, a permit or a run. Renewals use the same methods, and always pass. */
 export function withWaitMemory(route: PeerRoute, memory: ClientMemory): PeerRoute {
-  if (memory.limit === Infinity || !MAY_WAIT.has(route.method)) return route;
+  if (!MAY_WAIT.has(route.method)) return route;
   const handle: PeerRoute["handle"] = async (request, call) => {
     const { token = "", wait } = request as AcquireRequest;
     if (token !== "" || (wait !== undefined && durationMs(wait) === 0))

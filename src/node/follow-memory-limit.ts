@@ -1,0 +1,28 @@
+import type { ClientMemory } from "../concurrency/client-memory.ts";
+import type { Logger } from "../observe/logger.ts";
+import { containerMemoryBytes } from "../runtime/memory-limit.ts";
+import { pollForChanges } from "../runtime/poll-for-changes.ts";
+import type { Clock } from "../runtime/runtime.ts";
+
+const POLL_EVERY_MS = 5_000;
+
+/** Resizes the budget when the container is resized in place, until the caller calls the returned function. */
+export function followMemoryLimit(
+  memory: ClientMemory,
+  firstBytes: number,
+  clock: Clock,
+  logger: Logger,
+): () => void {
+  return pollForChanges({
+    clock,
+    everyMs: POLL_EVERY_MS,
+    first: firstBytes,
+    read: async () => containerMemoryBytes(),
+    textOf: String,
+    onChange(containerBytes) {
+      memory.resize(containerBytes);
+      logger.info("the memory limit has changed", { containerBytes, budgetBytes: memory.limit });
+    },
+    onProblem: (error) => logger.warn("cannot read the memory limit: the budget stays", { error }),
+  });
+}

@@ -1,17 +1,19 @@
 // A sender calls one node, and a handler in the same language is attached to another, which leads. So each message takes
 // three hops. The handler touches each message, and replies with a tally, which the sender checks. A pass is one stream from
-// its opening to its end. The servers' CPU time is that of both nodes and the handler.
+// its opening to its end. The servers' CPU time is that of both nodes and the handler. `--with 32e72245` adds that release's
+// nodes and clients, built from git.
 import type { Subprocess } from "bun";
 import type { BulkJob } from "../../contenders/bulk-work.ts";
 import { newFile } from "../../contenders/node.ts";
 import type { Benchmark, Case, Contender, Metric } from "../../harness/harness.ts";
-import { killProcess, repository, startProgram, waitUntil } from "../../harness/processes.ts";
+import { killProcess, startProgram, waitUntil } from "../../harness/processes.ts";
 import { atLeastOf } from "../../harness/targets.ts";
 import { afterPause, leaderOf } from "../client/client-cluster.ts";
-import { buildBinary, type BuildDriver, startDriver } from "../client/client-drivers.ts";
+import { type BuildDriver, startDriver } from "../client/client-drivers.ts";
 import type { Member } from "../failover/cluster.ts";
 import { hedgerowMembers } from "../failover/members.ts";
 import {
+  besideRelease,
   bulkContender,
   CPU,
   CPU_SHARES,
@@ -19,6 +21,7 @@ import {
   MB_PER_SECOND,
   NODE,
   PYTHON,
+  releaseTargets,
   type SetUp,
 } from "./bulk-contender.ts";
 
@@ -29,8 +32,8 @@ const SEND_LOOP = "Go, a loop of Send";
 const LANGUAGES: Readonly<Record<string, BuildDriver>> = { Go: GO, Node: NODE, Python: PYTHON };
 
 function twoNodesAndHandler(load: Load): SetUp {
-  return async (stack, handlerCommand) => {
-    const members = await hedgerowMembers(await newFile(stack), await buildBinary(repository), 2);
+  return async (stack, handlerCommand, binary) => {
+    const members = await hedgerowMembers(await newFile(stack), await binary(), 2);
     const start = async (member: Member): Promise<Subprocess> => {
       const options = { ...member, ready: afterPause(member.ready) };
       return stack.adopt(await startProgram([...member.command, "--attach"], options), killProcess);
@@ -48,10 +51,11 @@ function twoNodesAndHandler(load: Load): SetUp {
 
 function streams(count: number, bytes: number): Contender[] {
   const setUp = twoNodesAndHandler({ work: "stream", count, bytes });
-  return Object.entries(LANGUAGES).map(([name, build]) =>
-    bulkContender(name, "ours", build, setUp),
-  );
+  return Object.entries(LANGUAGES).flatMap(([name, build]) => besideRelease(name, build, setUp));
 }
+
+const SMALL_STREAMS = streams(500_000, 100);
+const LARGE_STREAMS = streams(2_000, 64 * 1_024);
 
 const small: Case = {
   title: "100 B messages",
@@ -60,7 +64,7 @@ const small: Case = {
   startsTogether: true,
   baseline: SEND_LOOP,
   contenders: [
-    ...streams(500_000, 100),
+    ...SMALL_STREAMS,
     bulkContender(
       SEND_LOOP,
       "peer",
@@ -68,7 +72,7 @@ const small: Case = {
       twoNodesAndHandler({ work: "send", count: 100, bytes: 100 }),
     ),
   ],
-  targets: [atLeastOf("Go", 10, SEND_LOOP)],
+  targets: [atLeastOf("Go", 10, SEND_LOOP), ...releaseTargets(SMALL_STREAMS)],
 };
 
 const large: Case = {
@@ -77,8 +81,8 @@ const large: Case = {
   warmUpSeconds: 2,
   startsTogether: true,
   baseline: "Go",
-  contenders: streams(2_000, 64 * 1_024),
-  targets: [],
+  contenders: LARGE_STREAMS,
+  targets: releaseTargets(LARGE_STREAMS),
 };
 
 export const benchmark: Benchmark = {

@@ -28,7 +28,8 @@ type fields map[string]any
 type command struct {
 	Method, Store           string
 	Count, PauseAt, LeaseMs int
-	Streams, Bytes, IdleMs  int
+	Streams, AtOnce         int
+	Bytes, IdleMs           int
 	Metadata                map[string]string
 	ReadsLast               bool
 }
@@ -129,7 +130,7 @@ func streamToLeader(ctx context.Context, c command) (fields, error) {
 }
 
 // echoOutcome returns "complete" or "wrong".
-func echoOutcome(ctx context.Context, c command, started *atomic.Int64) (string, error) {
+func echoOutcome(ctx context.Context, c command, onFirstEcho func()) (string, error) {
 	stream, err := cluster.StreamToLeader(ctx, hedgerow.Metadata(c.Metadata))
 	if err != nil {
 		return "", err
@@ -148,8 +149,8 @@ func echoOutcome(ctx context.Context, c command, started *atomic.Int64) (string,
 		if err != nil || len(echo) != c.Bytes || echo[c.Bytes-1] != byte(echoes) {
 			return "wrong", err
 		}
-		if echoes++; echoes == 1 && started.Add(1) == int64(c.Streams) {
-			emit("started", nil)
+		if echoes++; echoes == 1 {
+			onFirstEcho()
 		}
 	}
 	if echoes != c.Count {
@@ -162,11 +163,20 @@ func echoOutcomes(ctx context.Context, c command) fields {
 	outcomes := make([]any, c.Streams)
 	var started atomic.Int64
 	var all sync.WaitGroup
+	starting := make(chan struct{}, c.AtOnce)
 	for i := range outcomes {
+		starting <- struct{}{}
+		admitNext := sync.OnceFunc(func() { <-starting })
 		all.Add(1)
 		go func() {
 			defer all.Done()
-			outcome, err := echoOutcome(ctx, c, &started)
+			defer admitNext()
+			outcome, err := echoOutcome(ctx, c, func() {
+				admitNext()
+				if started.Add(1) == int64(c.Streams) {
+					emit("started", nil)
+				}
+			})
 			outcomes[i] = outcomeOf(fields{"code": outcome}, err)["code"]
 		}()
 	}

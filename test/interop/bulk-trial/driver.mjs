@@ -124,8 +124,14 @@ const METHODS = {
   },
   async Streams(command) {
     let started = 0;
-    const onFirstEcho = () => ++started === command.streams && print("started");
-    const all = Array.from({ length: command.streams }, () => echoOutcome(command, onFirstEcho));
+    const [all, firstEchoes] = [[], []];
+    for (let i = 0; i < command.streams; i++) {
+      await firstEchoes[i - command.atOnce];
+      firstEchoes[i] = new Promise((resolve) => {
+        const onFirstEcho = () => resolve(++started === command.streams && print("started"));
+        all[i] = echoOutcome(command, onFirstEcho).finally(resolve);
+      });
+    }
     return { outcomes: await Promise.all(all) };
   },
   StreamBroadcast: ({ count }) => digestOf(dataOf(cluster.streamBroadcast(items(count)))),

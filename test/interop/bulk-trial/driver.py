@@ -130,10 +130,7 @@ class Driver:
             case "Stream":
                 return self._stream(command)
             case "Streams":
-                started = itertools.count(1)
-                with ThreadPoolExecutor(command["streams"]) as pool:
-                    echoes = [pool.submit(self._echo_outcome, command, started) for _ in range(command["streams"])]
-                return {"outcomes": [each.result() for each in echoes]}
+                return {"outcomes": self._echo_outcomes(command)}
             case "StreamBroadcast":
                 return digest_of(data_of(self.cluster.stream_broadcast(items(command["count"]))))
             case "Broadcast":
@@ -155,7 +152,22 @@ class Driver:
 
         return digest_of(self.store.reader(), pause)
 
-    def _echo_outcome(self, command: Fields, started: Iterator[int]) -> str:
+    def _echo_outcomes(self, command: Fields) -> list[str]:
+        started, starting = itertools.count(1), threading.Semaphore(command["atOnce"])
+
+        def on_first_echo() -> None:
+            starting.release()
+            if next(started) == command["streams"]:
+                emit("started")
+
+        def run(_: int) -> str:
+            with starting:
+                return self._echo_outcome(command, on_first_echo)
+
+        with ThreadPoolExecutor(command["streams"]) as pool:
+            return list(pool.map(run, range(command["streams"])))
+
+    def _echo_outcome(self, command: Fields, on_first_echo: Callable[[], None]) -> str:
         def messages() -> Iterator[bytes]:
             for i in range(command["count"]):
                 yield bytes([i % 256]) * command["bytes"]
@@ -168,8 +180,8 @@ class Driver:
                 if len(echo) != command["bytes"] or echo[-1] != echoes % 256:
                     return "wrong"
                 echoes += 1
-                if echoes == 1 and next(started) == command["streams"]:
-                    emit("started")
+                if echoes == 1:
+                    on_first_echo()
         except hedgerow.HedgerowError as error:
             return error.code
         return "complete" if echoes == command["count"] else "wrong"

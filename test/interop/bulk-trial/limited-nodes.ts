@@ -35,6 +35,8 @@ export interface EchoLoad {
   readonly streams: number;
   readonly count: number;
   readonly bytes: number;
+  /** Default: all streams. */
+  readonly atOnce?: number;
   readonly idleMs?: number;
   readonly pauseMs?: number;
   readonly delayMs?: number;
@@ -47,7 +49,12 @@ export async function runEchoes(
 ): Promise<Record<string, number>> {
   const { pauseMs = 0, delayMs = 0, ...fields } = load;
   const metadata = { pauseMs: `${pauseMs}`, delayMs: `${delayMs}` };
-  const { outcomes = [] } = await sender.call("Streams", { idleMs: 0, ...fields, metadata });
+  const { outcomes = [] } = await sender.call("Streams", {
+    idleMs: 0,
+    atOnce: load.streams,
+    ...fields,
+    metadata,
+  });
   const counts: Record<string, number> = {};
   for (const outcome of outcomes) counts[outcome] = (counts[outcome] ?? 0) + 1;
   return counts;

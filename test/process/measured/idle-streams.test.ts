@@ -34,7 +34,7 @@ for (const [from, to] of PAIRS) {
       // Half of the streams open at the other node, and half of all calls are forwarded.
       const sender = await BulkDriver.start(from, (await startBalancer(cluster.nodes)).url);
       let outcomes: Record<string, number> | null = null;
-      const load = { streams: STREAMS, count: 2, bytes: 100, idleMs: TIMEOUT_MS };
+      const load = { streams: STREAMS, atOnce: 25, count: 2, bytes: 100, idleMs: TIMEOUT_MS };
       const ended = runEchoes(sender, load).then((counts) => (outcomes = counts));
       await until("all have an echo", () => sender.has("started") || outcomes, TIMEOUT_MS);
       await Bun.sleep(SETTLING_MS);

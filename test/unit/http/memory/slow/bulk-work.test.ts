@@ -55,11 +55,16 @@ test("stalled streams of large messages stop neither other work nor a running st
   await leaveAndExpectNoBytes();
 });
 
-test("echo streams with more data than their share all complete", async () => {
-  const { transfer, leaveAndExpectNoBytes } = await startStreamNode();
-  const batch = numbers(50).map((each) => each.padEnd(10_000));
-  const all = await Promise.all(numbers(12).map(() => transfer([batch], { echo: "yes" })));
-  for (const replies of all) expect(replies).toEqual([...numbers(50), "end"]);
+test("echo streams with more data than their share all complete, also after watches have filled the node", async () => {
+  const { transfer, resume, memory, leaveAndExpectNoBytes } = await startStreamNode();
+  const batch = numbers(25).map((each) => each.padEnd(10_000));
+  const echoes = numbers(12).map(() => transfer([batch, batch], { echo: "yes", paused: "yes" }));
+  await until("all streams are open", () => memory.used.streams >= 12 * 32 * 1024);
+  memory.take("watches", memory.limit);
+  resume();
+  for (const replies of await Promise.all(echoes))
+    expect(replies).toEqual([...numbers(25), ...numbers(25), "end"]);
+  memory.release("watches", memory.limit);
   await leaveAndExpectNoBytes();
 });
 

@@ -1,4 +1,3 @@
-import { spyOn } from "bun:test";
 import { join } from "node:path";
 import type { StreamHandler } from "../../../../../src/api/messages.ts";
 import { Hedgerow } from "../../../../../src/hedgerow.ts";
@@ -17,12 +16,18 @@ import { ClientListeners } from "../../client-listeners.ts";
 export const MIB = 2 ** 20;
 export const REFUSAL = "16 MiB of its container's memory limit of 160 MiB: raise that limit";
 
-/** A node that takes its container's limit for 160 MiB. */
+/** A node with a memory limit of 160 MiB. */
 export async function startSmallNode(clock: Clock = systemClock(), onStream?: StreamHandler) {
-  using _limit = spyOn(process, "constrainedMemory").mockReturnValue(160 * MIB);
   const logger = new RecordingLogger();
   const store = `sqlite:${join(await testFolder(), "hedgerow.db")}`;
-  const options = { store, logger, network: memoryNetwork(), spillMemory: 32 * MIB, onStream };
+  const options = {
+    store,
+    logger,
+    network: memoryNetwork(),
+    memoryLimit: 160 * MIB,
+    spillMemory: 32 * MIB,
+    onStream,
+  };
   const node = await Hedgerow.start({ ...STALL_PROOF, ...options, address: "a:1" });
   atEnd(() => node.stop());
   await until("the node leads", () => node.isLeader);

@@ -233,7 +233,7 @@ interface CallableActor<State extends object = object, Methods = unknown> {
 /**
  * The methods of an actor, as its callers see them. A call resolves once its step is stored. It throws `rejected` if the
  * method throws `Rejected`, `invalid_argument` for a wrong argument, `no_handler` if the owner lacks the method, and
- * the errors of `sendToOwner`. The type of the result is not checked at run time.
+ * the errors of `sendToOwner`. It throws `outcome_unknown` if the result does not fit a type that the method declares.
  */
 type ActorCalls<Methods> = {
     readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
@@ -891,7 +891,7 @@ interface ErrorExtras {
     readonly leader?: LeaderHint | undefined;
     /** Minimum milliseconds before a retry can succeed. */
     readonly retryDelayMs?: number | undefined;
-    /** For `conflict` of a conditional put: id of the key's newest version; empty if the key has none. */
+    /** For `conflict` of a conditional put: the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
     /** For `conflict`, and for a key that the store cannot write: the affected key. */
     readonly key?: string | undefined;
@@ -1434,10 +1434,10 @@ interface Cluster extends AsyncDisposable {
      * crashes, another node runs it again, with `attempt` 2. If several scheduled times were missed, only the last one is
      * caught up. A job that throws is logged, and recorded as `failed`.
      *
-     * If processes declare different expressions or zones, those of the process that started last apply to all. The
-     * schedule uses a lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The
-     * returned function ends the schedule on this node, as stopping the node would. A second declaration of a name on one
-     * node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
+     * If processes declare different expressions or zones, those of the process that started last apply to all, until
+     * no process has declared them for 20 s. The schedule uses a lock and a key, both named `schedule/` plus its name, and
+     * keys that begin with `__schedule/`. The returned function ends the schedule on this node, as stopping the node would.
+     * A second declaration of a name on one node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
      *
      * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
      * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
@@ -1741,21 +1741,21 @@ interface SchemaIssue {
         readonly key: PropertyKey;
     })[] | undefined;
 }
-/** The type of one parameter of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
+/** The type of a parameter or the result of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
 type ActorParameter = StringConstructor | NumberConstructor | BooleanConstructor | ParameterSchema;
-/** The type of an argument before (`input`) or after (`output`) its check. */
-type ArgumentOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema ? NonNullable<Parameter["~standard"]["types"]>[Side] : Parameter extends StringConstructor ? string : Parameter extends NumberConstructor ? number : boolean;
+/** The type of an argument or result before (`input`) or after (`output`) its check. */
+type ValueOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema ? NonNullable<Parameter["~standard"]["types"]>[Side] : Parameter extends StringConstructor ? string : Parameter extends NumberConstructor ? number : boolean;
 /** The arguments that a method gets. */
 type MethodArguments<Parameters extends readonly unknown[]> = {
-    -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "output">;
+    -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "output">;
 };
 /** The arguments that a caller gives. It may omit the last ones, if their schemas accept undefined. */
 type CallArguments<Parameters extends readonly unknown[]> = Parameters extends readonly [
     ...infer Before,
     infer Last
-] ? undefined extends ArgumentOf<Last, "input"> ? CallArguments<Before> | Inputs<Parameters> : Inputs<Parameters> : Inputs<Parameters>;
+] ? undefined extends ValueOf<Last, "input"> ? CallArguments<Before> | Inputs<Parameters> : Inputs<Parameters> : Inputs<Parameters>;
 type Inputs<Parameters extends readonly unknown[]> = {
-    -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "input">;
+    -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "input">;
 };
 
 /** The handlers of states, by the prefix of their keys. */
@@ -1765,7 +1765,10 @@ type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Nod
  * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
  */
 interface KeyState<State extends object, Node = ClusterMember> {
-    /** The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. */
+    /**
+     * The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. All keys of a
+     * process get the same values, so make ids and times in a step.
+     */
     readonly initial: State;
     /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
     readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node>) => HandlerReply | Promise<HandlerReply>;
@@ -1785,7 +1788,8 @@ interface KeyState<State extends object, Node = ClusterMember> {
     readonly version?: number | undefined;
     /**
      * Turns a stored state of the older version `from` into one of `version`, in one call. It must have no other effect, since
-     * reads and watches call it too. The result is stored with the next change. Fields that it lacks get their initial values.
+     * reads and watches call it too. The result is stored with the next change, or by the next step if a second call
+     * gives another result, as with a new id. Fields that it lacks get their initial values.
      *
      * @example
      * keyState({
@@ -1848,11 +1852,12 @@ interface KeyStep<Node = ClusterMember> {
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
  * state before it checks the calls of `method`.
  */
-type ActorMethod<State, Parameters extends readonly ActorParameter[], Result> = {
+type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>> = {
     (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
     readonly parameters: Parameters;
+    readonly result?: ActorParameter | undefined;
     /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
-    readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Reply<Awaited<Result>>>;
+    readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Received>;
 };
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
@@ -1861,6 +1866,7 @@ interface ActorMethods<State> {
     readonly [name: string]: {
         (state: State, step: KeyStep, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
+        readonly result?: ActorParameter | undefined;
     };
 }
 /** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
@@ -1921,7 +1927,8 @@ declare function actor<State extends object, Methods extends ActorMethods<State>
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
- * the last arguments if their schemas accept undefined.
+ * the last arguments if their schemas accept undefined. A field that a schema drops gets one warning, but the call is
+ * refused if it lacks a field whose name differs only by case, `_` and `-`. To find such fields, a schema may run again.
  *
  * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
  * to refuse the call.
@@ -1935,12 +1942,33 @@ declare function actor<State extends object, Methods extends ActorMethods<State>
  */
 declare function method<State, const Parameters extends readonly ActorParameter[], Result>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result>;
 /**
+ * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
+ * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
+ * serves the actor.
+ *
+ * @example
+ * const count = method([], Integer, (guests: { names: string[] }) => guests.names.length);
+ */
+declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">>;
+/**
  * Declares a method without parameters.
  *
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
 declare function method<State, Result>(run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result>;
+
+/** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
+type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
+/** The logging interface of all of Hedgerow. */
+interface Logger {
+    debug(message: string, fields?: LogFields): void;
+    info(message: string, fields?: LogFields): void;
+    warn(message: string, fields?: LogFields): void;
+    error(message: string, fields?: LogFields): void;
+}
+/** Logs nothing, not even errors. */
+declare const silentLogger: Logger;
 
 /**
  * The type of a method's parameter that is a whole number, at most 2^53 - 1 in size.
@@ -2435,18 +2463,6 @@ interface MetricsOptions {
     readonly openMetrics?: boolean | undefined;
 }
 
-/** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
-type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
-/** The logging interface of all of Hedgerow. */
-interface Logger {
-    debug(message: string, fields?: LogFields): void;
-    info(message: string, fields?: LogFields): void;
-    warn(message: string, fields?: LogFields): void;
-    error(message: string, fields?: LogFields): void;
-}
-/** Logs nothing, not even errors. */
-declare const silentLogger: Logger;
-
 /**
  * Time constants of failure detection, the same on all nodes of a cluster. They are those of SWIM and Lifeguard as in
  * hashicorp/memberlist, and a faster set. Names ending in `Ms` are in milliseconds.
@@ -2650,6 +2666,11 @@ interface HedgerowOptions {
     readonly maxMessage?: number | string | undefined;
     /** Maximum open streams of each kind per other node. More fail with `overloaded`. Default 4,096. */
     readonly maxStreams?: number | undefined;
+    /**
+     * Memory at which this process is killed: bytes, or a size such as "512MiB". The budget for clients follows from it.
+     * Default: the limit of its cgroup. Give it where the process cannot see that limit.
+     */
+    readonly memoryLimit?: number | string | undefined;
     /** Maximum concurrent writes from other nodes, and as many messages. More fail with `overloaded`. Default 10,000. */
     readonly maxCalls?: number | undefined;
     /** Addresses of nodes to join through, in addition to the leader that the lock names. See HedgerowNode.join. */

@@ -199,21 +199,21 @@ interface SchemaIssue {
         readonly key: PropertyKey;
     })[] | undefined;
 }
-/** The type of one parameter of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
+/** The type of a parameter or the result of an actor's method: `String`, `Number`, `Integer`, `Boolean`, or a Standard Schema. */
 type ActorParameter = StringConstructor | NumberConstructor | BooleanConstructor | ParameterSchema;
-/** The type of an argument before (`input`) or after (`output`) its check. */
-type ArgumentOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema ? NonNullable<Parameter["~standard"]["types"]>[Side] : Parameter extends StringConstructor ? string : Parameter extends NumberConstructor ? number : boolean;
+/** The type of an argument or result before (`input`) or after (`output`) its check. */
+type ValueOf<Parameter, Side extends "input" | "output"> = Parameter extends ParameterSchema ? NonNullable<Parameter["~standard"]["types"]>[Side] : Parameter extends StringConstructor ? string : Parameter extends NumberConstructor ? number : boolean;
 /** The arguments that a method gets. */
 type MethodArguments<Parameters extends readonly unknown[]> = {
-    -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "output">;
+    -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "output">;
 };
 /** The arguments that a caller gives. It may omit the last ones, if their schemas accept undefined. */
 type CallArguments<Parameters extends readonly unknown[]> = Parameters extends readonly [
     ...infer Before,
     infer Last
-] ? undefined extends ArgumentOf<Last, "input"> ? CallArguments<Before> | Inputs<Parameters> : Inputs<Parameters> : Inputs<Parameters>;
+] ? undefined extends ValueOf<Last, "input"> ? CallArguments<Before> | Inputs<Parameters> : Inputs<Parameters> : Inputs<Parameters>;
 type Inputs<Parameters extends readonly unknown[]> = {
-    -readonly [Index in keyof Parameters]: ArgumentOf<Parameters[Index], "input">;
+    -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "input">;
 };
 
 /** The names of an actor's handle, and those that JavaScript gives a meaning. No method can have them. */
@@ -227,7 +227,7 @@ interface CallableActor<State extends object = object, Methods = unknown> {
 /**
  * The methods of an actor, as its callers see them. A call resolves once its step is stored. It throws `rejected` if the
  * method throws `Rejected`, `invalid_argument` for a wrong argument, `no_handler` if the owner lacks the method, and
- * the errors of `sendToOwner`. The type of the result is not checked at run time.
+ * the errors of `sendToOwner`. It throws `outcome_unknown` if the result does not fit a type that the method declares.
  */
 type ActorCalls<Methods> = {
     readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
@@ -670,7 +670,7 @@ interface ErrorExtras {
     readonly leader?: LeaderHint | undefined;
     /** Minimum milliseconds before a retry can succeed. */
     readonly retryDelayMs?: number | undefined;
-    /** For `conflict` of a conditional put: id of the key's newest version; empty if the key has none. */
+    /** For `conflict` of a conditional put: the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
     /** For `conflict`, and for a key that the store cannot write: the affected key. */
     readonly key?: string | undefined;
@@ -1213,10 +1213,10 @@ interface Cluster extends AsyncDisposable {
      * crashes, another node runs it again, with `attempt` 2. If several scheduled times were missed, only the last one is
      * caught up. A job that throws is logged, and recorded as `failed`.
      *
-     * If processes declare different expressions or zones, those of the process that started last apply to all. The
-     * schedule uses a lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The
-     * returned function ends the schedule on this node, as stopping the node would. A second declaration of a name on one
-     * node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
+     * If processes declare different expressions or zones, those of the process that started last apply to all, until
+     * no process has declared them for 20 s. The schedule uses a lock and a key, both named `schedule/` plus its name, and
+     * keys that begin with `__schedule/`. The returned function ends the schedule on this node, as stopping the node would.
+     * A second declaration of a name on one node logs a warning, and waits until the first has ended. Throws `invalid_argument`.
      *
      * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
      * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
@@ -1485,7 +1485,10 @@ type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Nod
  * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
  */
 interface KeyState<State extends object, Node = ClusterMember> {
-    /** The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. */
+    /**
+     * The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. All keys of a
+     * process get the same values, so make ids and times in a step.
+     */
     readonly initial: State;
     /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
     readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node>) => HandlerReply | Promise<HandlerReply>;
@@ -1505,7 +1508,8 @@ interface KeyState<State extends object, Node = ClusterMember> {
     readonly version?: number | undefined;
     /**
      * Turns a stored state of the older version `from` into one of `version`, in one call. It must have no other effect, since
-     * reads and watches call it too. The result is stored with the next change. Fields that it lacks get their initial values.
+     * reads and watches call it too. The result is stored with the next change, or by the next step if a second call
+     * gives another result, as with a new id. Fields that it lacks get their initial values.
      *
      * @example
      * keyState({
@@ -1568,11 +1572,12 @@ interface KeyStep<Node = ClusterMember> {
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
  * state before it checks the calls of `method`.
  */
-type ActorMethod<State, Parameters extends readonly ActorParameter[], Result> = {
+type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>> = {
     (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
     readonly parameters: Parameters;
+    readonly result?: ActorParameter | undefined;
     /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
-    readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Reply<Awaited<Result>>>;
+    readonly "~call"?: (...args: CallArguments<Parameters>) => Promise<Received>;
 };
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
@@ -1581,6 +1586,7 @@ interface ActorMethods<State> {
     readonly [name: string]: {
         (state: State, step: KeyStep, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
+        readonly result?: ActorParameter | undefined;
     };
 }
 /** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
@@ -1895,6 +1901,14 @@ interface AttachedNode extends ClusterMember, ClusterClient {
 }
 /** The result of `attach`: an `AttachedNode` with the streams and spill stores of a `ConnectedClient`. */
 interface AttachedClient extends AttachedNode, ConnectedClient {
+    /**
+     * Whether the node has once accepted all work of this process, such as each actor's prefix. It then stays true, also
+     * in an outage. With `background`, use it for the readiness probe.
+     *
+     * @example
+     * const status = attached.isReady ? 200 : 503;
+     */
+    readonly isReady: boolean;
 }
 /** The context of `onStreamBroadcast` in an attached process. */
 interface AttachedStreamContext extends StreamContext, Pick<HandlerContext<AttachedClient>, "node"> {
@@ -2011,7 +2025,8 @@ declare function actor<State extends object, Methods extends ActorMethods<State>
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
- * the last arguments if their schemas accept undefined.
+ * the last arguments if their schemas accept undefined. A field that a schema drops gets one warning, but the call is
+ * refused if it lacks a field whose name differs only by case, `_` and `-`. To find such fields, a schema may run again.
  *
  * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
  * to refuse the call.
@@ -2025,12 +2040,33 @@ declare function actor<State extends object, Methods extends ActorMethods<State>
  */
 declare function method<State, const Parameters extends readonly ActorParameter[], Result>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result>;
 /**
+ * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
+ * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
+ * serves the actor.
+ *
+ * @example
+ * const count = method([], Integer, (guests: { names: string[] }) => guests.names.length);
+ */
+declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">>;
+/**
  * Declares a method without parameters.
  *
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
 declare function method<State, Result>(run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result>;
+
+/** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
+type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
+/** The logging interface of all of Hedgerow. */
+interface Logger {
+    debug(message: string, fields?: LogFields): void;
+    info(message: string, fields?: LogFields): void;
+    warn(message: string, fields?: LogFields): void;
+    error(message: string, fields?: LogFields): void;
+}
+/** Logs nothing, not even errors. */
+declare const silentLogger: Logger;
 
 /**
  * The type of a method's parameter that is a whole number, at most 2^53 - 1 in size.
@@ -2207,7 +2243,8 @@ type HandlerGap = Message<"hedgerow.v1.HandlerGap"> & {
     role: string;
     /**
      * The likely cause. `services`: two services share the cluster. `rollout`: the processes have differed for less than
-     * 15 minutes. `lasting`: they have differed for longer.
+     * 15 minutes. `lasting`: they have differed for longer. `prefix`: processes have a handler, and the cluster lacks
+     * its state prefix.
      *
      * @generated from field: string cause = 2;
      */
@@ -3832,6 +3869,12 @@ type OpenStreamResponse = Message<"hedgerow.v1.OpenStreamResponse"> & {
      * @generated from field: uint32 max_message_bytes = 2;
      */
     maxMessageBytes: number;
+    /**
+     * See WriteStreamResponse.batch_bytes.
+     *
+     * @generated from field: uint32 batch_bytes = 3;
+     */
+    batchBytes: number;
 };
 /**
  * Describes the message hedgerow.v1.OpenStreamResponse.
@@ -3866,6 +3909,12 @@ type WriteStreamRequest = Message<"hedgerow.v1.WriteStreamRequest"> & {
      * @generated from field: bool end = 4;
      */
     end: boolean;
+    /**
+     * Whether you follow `full` with ReadStreamRequest.offered_bytes. The node may then respond with `full` at once.
+     *
+     * @generated from field: bool offers = 5;
+     */
+    offers: boolean;
 };
 /**
  * Describes the message hedgerow.v1.WriteStreamRequest.
@@ -3877,7 +3926,7 @@ declare const WriteStreamRequestSchema: GenMessage<WriteStreamRequest>;
  */
 type WriteStreamResponse = Message<"hedgerow.v1.WriteStreamResponse"> & {
     /**
-     * Whether the node has the batch. If neither field is set, send the same request again.
+     * Whether the node has the batch. If neither this nor `closed` is set, send the same request again.
      *
      * @generated from field: bool accepted = 1;
      */
@@ -3888,6 +3937,19 @@ type WriteStreamResponse = Message<"hedgerow.v1.WriteStreamResponse"> & {
      * @generated from field: bool closed = 2;
      */
     closed: boolean;
+    /**
+     * Whether the node cannot take the batch yet. To send it less often, first wait with ReadStreamRequest.offered_bytes.
+     *
+     * @generated from field: bool full = 3;
+     */
+    full: boolean;
+    /**
+     * Advice for later batches of several messages: the node takes up to these bytes in one piece, even while it is short
+     * of memory. 0: any batch.
+     *
+     * @generated from field: uint32 batch_bytes = 4;
+     */
+    batchBytes: number;
 };
 /**
  * Describes the message hedgerow.v1.WriteStreamResponse.
@@ -3906,11 +3968,24 @@ type ReadStreamRequest = Message<"hedgerow.v1.ReadStreamRequest"> & {
     stream: string;
     /**
      * Number of the response: 1 for the first, and one more after each that you have received, even an empty one.
-     * 0 only keeps the stream alive, and gets an empty response at once.
+     * 0 reads nothing, but keeps the stream alive.
      *
      * @generated from field: uint64 sequence = 2;
      */
     sequence: bigint;
+    /**
+     * With `sequence` 0: number of a response that you have, and which the node may drop.
+     *
+     * @generated from field: uint64 received = 3;
+     */
+    received: bigint;
+    /**
+     * With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
+     * seconds until the node can take that batch.
+     *
+     * @generated from field: uint32 offered_bytes = 4;
+     */
+    offeredBytes: number;
 };
 /**
  * Describes the message hedgerow.v1.ReadStreamRequest.
@@ -3939,12 +4014,62 @@ type ReadStreamResponse = Message<"hedgerow.v1.ReadStreamResponse"> & {
      * @generated from field: hedgerow.v1.StreamFailure failure = 3;
      */
     failure?: StreamFailure | undefined;
+    /**
+     * Whether no message came in time, and the stream's node serves AwaitStreams.
+     *
+     * @generated from field: bool idle = 4;
+     */
+    idle: boolean;
+    /**
+     * Whether the node is short of memory. Unless you ask for the next response at once, confirm this one with `received`.
+     *
+     * @generated from field: bool wants_receipt = 5;
+     */
+    wantsReceipt: boolean;
+    /**
+     * After `offered_bytes`: whether the node still cannot take the batch. Offer it again.
+     *
+     * @generated from field: bool full = 6;
+     */
+    full: boolean;
 };
 /**
  * Describes the message hedgerow.v1.ReadStreamResponse.
  * Use `create(ReadStreamResponseSchema)` to create a new message.
  */
 declare const ReadStreamResponseSchema: GenMessage<ReadStreamResponse>;
+/**
+ * @generated from message hedgerow.v1.AwaitStreamsRequest
+ */
+type AwaitStreamsRequest = Message<"hedgerow.v1.AwaitStreamsRequest"> & {
+    /**
+     * 1 to 1,024 ids that have the same text after their `@`.
+     *
+     * @generated from field: repeated string streams = 1;
+     */
+    streams: string[];
+};
+/**
+ * Describes the message hedgerow.v1.AwaitStreamsRequest.
+ * Use `create(AwaitStreamsRequestSchema)` to create a new message.
+ */
+declare const AwaitStreamsRequestSchema: GenMessage<AwaitStreamsRequest>;
+/**
+ * @generated from message hedgerow.v1.AwaitStreamsResponse
+ */
+type AwaitStreamsResponse = Message<"hedgerow.v1.AwaitStreamsResponse"> & {
+    /**
+     * The ids of the streams that have messages, have ended, or are unknown.
+     *
+     * @generated from field: repeated string ready = 1;
+     */
+    ready: string[];
+};
+/**
+ * Describes the message hedgerow.v1.AwaitStreamsResponse.
+ * Use `create(AwaitStreamsResponseSchema)` to create a new message.
+ */
+declare const AwaitStreamsResponseSchema: GenMessage<AwaitStreamsResponse>;
 /**
  * Consecutive messages of one sender.
  *
@@ -6783,6 +6908,13 @@ type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
      * @generated from field: hedgerow.v1.StateHandlers state_handlers = 2;
      */
     stateHandlers?: StateHandlers | undefined;
+    /**
+     * True: Attach fails in neither case. The node serves the other handlers, and each of these once its prefix exists.
+     * Set it if no caller waits for the error. A node before 0.8.0 ignores it.
+     *
+     * @generated from field: optional bool allows_unserved = 3;
+     */
+    allowsUnserved?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AttachRequest.
@@ -7037,6 +7169,12 @@ type RenewAttachmentResponse = Message<"hedgerow.v1.RenewAttachmentResponse"> & 
      * @generated from field: string leader = 5;
      */
     leader: string;
+    /**
+     * Problem and fix, while the node cannot serve some handlers of states. See AttachRequest.allows_unserved.
+     *
+     * @generated from field: optional string unserved = 6;
+     */
+    unserved?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RenewAttachmentResponse.
@@ -7320,6 +7458,12 @@ type DeliveredStream = Message<"hedgerow.v1.DeliveredStream"> & {
     metadata: {
         [key: string]: string;
     };
+    /**
+     * See WriteStreamResponse.batch_bytes.
+     *
+     * @generated from field: uint32 batch_bytes = 3;
+     */
+    batchBytes: number;
 };
 /**
  * Describes the message hedgerow.v1.DeliveredStream.
@@ -8000,6 +8144,19 @@ declare const HedgerowService: GenService<{
         methodKind: "unary";
         input: typeof ReadStreamRequestSchema;
         output: typeof ReadStreamResponseSchema;
+    };
+    /**
+     * Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
+     * replaces the reads of many idle streams. Safe to repeat.
+     *
+     * - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.AwaitStreams
+     */
+    awaitStreams: {
+        methodKind: "unary";
+        input: typeof AwaitStreamsRequestSchema;
+        output: typeof AwaitStreamsResponseSchema;
     };
     /**
      * Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
@@ -8765,18 +8922,6 @@ declare const HedgerowService: GenService<{
     };
 }>;
 
-/** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
-type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
-/** The logging interface of all of Hedgerow. */
-interface Logger {
-    debug(message: string, fields?: LogFields): void;
-    info(message: string, fields?: LogFields): void;
-    warn(message: string, fields?: LogFields): void;
-    error(message: string, fields?: LogFields): void;
-}
-/** Logs nothing, not even errors. */
-declare const silentLogger: Logger;
-
 type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 interface ClientOptions {
@@ -8857,7 +9002,8 @@ interface ConnectTls {
 interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"> {
     /**
      * Returns at once, and attaches whenever the node is ready. Until then the process leads and owns nothing. Refusals
-     * are logged, and the process tries again. Excludes `waitMs` and `signal`. Default false.
+     * are logged, and the process tries again. If the cluster lacks an actor's prefix, the others are served. See `isReady`.
+     * Excludes `waitMs` and `signal`. Default false.
      */
     readonly background?: boolean | undefined;
     /** Milliseconds that `attach` waits for a node that is starting. Default: 60,000, renewed while the node waits for its database. */
@@ -8996,6 +9142,12 @@ type MethodExamples = {
      * const { parts, end, failure } = await client.readStream({ stream, sequence: 1n });
      */
     readStream: Methods["readStream"];
+    /**
+     * @example
+     * const { stream } = await client.openStream({});
+     * const { ready } = await client.awaitStreams({ streams: [stream] });
+     */
+    awaitStreams: Methods["awaitStreams"];
     /**
      * @example
      * const { stream } = await client.openStream({});
@@ -9346,5 +9498,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };

@@ -159,6 +159,17 @@ class Rejected extends Error {
 function isRejected(thrown) {
   return isError(thrown) && REJECTED_BRAND in thrown;
 }
+function rejectionIn(thrown) {
+  try {
+    if (isRejected(thrown))
+      return thrown;
+    const isAggregate = isError(thrown) && thrown.name === "AggregateError";
+    const errors = isAggregate ? thrown.errors : [];
+    return errors.length === 1 ? rejectionIn(errors[0]) : null;
+  } catch {
+    return null;
+  }
+}
 function usageError(message) {
   return new HedgerowError("invalid_argument", message);
 }
@@ -429,118 +440,14 @@ function jsonOf(data) {
 function decode(data) {
   return typeof data === "string" ? data : utf8.decode(data);
 }
-// src/portable/actor-arguments.ts
-var INVALID_CALL = "hedgerow.invalid_call";
-var UNKNOWN_METHOD = "hedgerow.unknown_method";
-var Integer = {
-  "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
-};
-var BUILT_IN = new Map([
-  [String, validatorOf("a string", (value) => typeof value === "string")],
-  [Number, validatorOf("a number", Number.isFinite)],
-  [Boolean, validatorOf("a boolean", (value) => typeof value === "boolean")]
-]);
-function validatorOf(expected, fits) {
-  return (value) => fits(value) ? { value } : { issues: [{ message: `expected ${expected}, got ${kindOf(value)}` }] };
-}
-function checkParameters(what, given) {
-  const fix = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
-  if (!Array.isArray(given))
-    throw usageError(`${what}: the parameters are ${kindOf(given)}: give an array of ${fix}`);
-  const index = given.findIndex((each) => !BUILT_IN.has(each) && typeof each?.["~standard"]?.validate !== "function");
-  if (index >= 0)
-    throw usageError(`${what}: parameter ${index + 1} has no type: give ${fix}`);
-}
-
-class ArgumentChecker {
-  method;
-  #validators;
-  constructor(method, parameters) {
-    this.method = method;
-    this.#validators = parameters.map((parameter) => {
-      const builtIn = BUILT_IN.get(parameter);
-      return builtIn ?? ((value) => parameter["~standard"].validate(value));
-    });
-  }
-  check(args, checked = []) {
-    const validators = this.#validators;
-    if (args.length > validators.length)
-      throw this.#countError(args);
-    while (checked.length < validators.length) {
-      const result = validators[checked.length](args[checked.length]);
-      if ("then" in result)
-        return result.then((settled) => this.check(args, this.#add(settled, args, checked)));
-      this.#add(result, args, checked);
-    }
-    return checked;
-  }
-  #add(result, args, checked) {
-    if (!result.issues) {
-      checked.push(result.value);
-      return checked;
-    }
-    if (checked.length >= args.length)
-      throw this.#countError(args);
-    const problem = describeIssue(result.issues[0]);
-    throw new Rejected(INVALID_CALL, `${this.method}: argument ${checked.length + 1}${problem}`);
-  }
-  #countError({ length }) {
-    const count = this.#validators.length;
-    const expected = count === 1 ? "1 argument" : `${count} arguments`;
-    return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
-  }
-}
-function describeIssue(issue) {
-  const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
-  const field = path.length === 0 ? "" : `, field ${JSON.stringify(path.join("."))}`;
-  return `${field}: ${issue?.message ?? "its schema refuses it"}`;
-}
-
-// src/limits.ts
-var MAX_NAME_BYTES = 1024;
-var MAX_KEY_BYTES = 4096;
-var MAX_VALUE_BYTES = 2 * 1024 * 1024;
-var MAX_ID_BYTES = 128;
-var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
-var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
-var MAX_PUBLISH_MESSAGES = 1000;
-var MAX_PUBLISH_BYTES = 1024 * 1024;
-var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
-var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
-function checkName(name, what = "name") {
-  checkFilled(what, name, MAX_NAME_BYTES);
-}
-function checkKey(key, limits = COMMON_LIMITS) {
-  checkFilled("key", key, limits.keyBytes);
-}
-function checkBytes(what, bytes, maxBytes) {
-  if (bytes.length > maxBytes)
-    throw tooLargeError(what, bytes.length, maxBytes);
-}
-function checkFilled(what, text, maxBytes) {
-  checkText(what, text, maxBytes);
-  if (text === "")
-    throw usageError(`${what} is empty: give one`);
-}
-function exceeds(text, maxBytes) {
-  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
-}
-function checkText(what, text, maxBytes) {
-  if (exceeds(text, maxBytes))
-    throw tooLargeError(what, utf8Length(text), maxBytes);
-  if (!text.isWellFormed()) {
-    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
-  }
-}
-function tooLargeError(what, bytes, maxBytes) {
-  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
-}
-
 // src/portable/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
 var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 var PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
+function isContainer(value) {
+  return typeof value === "object" && value !== null;
+}
 function parseJsonObject(text) {
   try {
     const value = JSON.parse(text);
@@ -638,16 +545,298 @@ function pathText(path) {
   return path.join(".").slice(0, MAX_PATH_CHARACTERS);
 }
 
+// src/portable/dropped-fields.ts
+var MAX_CONVERTED = 100;
+var PROBE = /* @__PURE__ */ Symbol("probe");
+
+class DroppedFieldFinder {
+  validate;
+  #converted = new Set;
+  constructor(validate) {
+    this.validate = validate;
+  }
+  find(input, output) {
+    if (input === output || !isContainer(input))
+      return null;
+    const all = suspectsOf(input, output, [], []);
+    const suspects = all.filter(({ path }) => !this.#converted.has(placeOf(path)));
+    return suspects.length === 0 ? null : this.#judge(input, output, suspects);
+  }
+  async #judge(input, output, all) {
+    const passed = objectsOf(output);
+    const asked = new Map;
+    const hasSpied = await this.#run(spyOn(input, asked)) !== null;
+    const isAsked = (parent, name) => !hasSpied || asked.get(parent)?.has(String(name)) === true;
+    const isSeen = ({ parent, output }) => isContainer(output) || [...asked.get(parent) ?? []].some((name) => name !== "then");
+    const suspects = all.filter((suspect) => !passed.has(suspect.parent) && isSeen(suspect));
+    const doubtful = suspects.filter(({ parent, path }) => isAsked(parent, path.at(-1)));
+    const isIgnored = doubtful.length > 0 && await this.#ignores(input, output, doubtful);
+    const converted = new Set(isIgnored ? [] : doubtful);
+    for (const { path } of converted)
+      if (this.#converted.size < MAX_CONVERTED)
+        this.#converted.add(placeOf(path));
+    const missing = new Map;
+    const dropped = outermost(suspects.filter((suspect) => !converted.has(suspect)));
+    return dropped.map(({ path, parent, output }) => {
+      const names = missing.get(parent) ?? missingNames(parent, output, asked.get(parent));
+      missing.set(parent, names);
+      return { path, intended: names.get(foldedName(String(path.at(-1)))) };
+    });
+  }
+  async #ignores(input, output, suspects) {
+    const fields = outermost(suspects);
+    if (fields.some(({ parent }) => Array.isArray(parent)))
+      return false;
+    const copy = JSON.parse(JSON.stringify(input));
+    for (const { path } of fields) {
+      const parent = path.slice(0, -1).reduce((value, name) => value[name], copy);
+      Object.defineProperty(parent, path.at(-1), { value: PROBE });
+    }
+    const result = await this.#run(copy);
+    return result !== null && isSame(result.value, output);
+  }
+  async #run(copy) {
+    try {
+      const result = await this.validate(copy);
+      return result.issues ? null : result;
+    } catch {
+      return null;
+    }
+  }
+}
+function suspectsOf(parent, output, path, found) {
+  for (const name of Array.isArray(parent) ? parent.keys() : Object.keys(parent)) {
+    const given = parent[name];
+    const isKept = isContainer(output) && Object.hasOwn(output, name);
+    const kept = isKept ? output[name] : undefined;
+    if (given === kept)
+      continue;
+    path.push(name);
+    if (!isKept && (typeof name === "string" || Array.isArray(output)))
+      found.push({ path: [...path], parent, output });
+    if (isContainer(given))
+      suspectsOf(given, kept, path, found);
+    path.pop();
+  }
+  return found;
+}
+function outermost(suspects) {
+  let outer;
+  return suspects.filter(({ path }) => {
+    if (outer?.every((name, index) => name === path[index]))
+      return false;
+    outer = path;
+    return true;
+  });
+}
+function objectsOf(value) {
+  const objects = new Set([value]);
+  for (const each of objects) {
+    if (!isContainer(each))
+      continue;
+    const isCollection = each instanceof Map || each instanceof Set;
+    for (const field of isCollection ? each.values() : Object.values(each))
+      if (isContainer(field))
+        objects.add(field);
+  }
+  return objects;
+}
+function spyOn(value, asked) {
+  if (!isContainer(value))
+    return value;
+  const names = new Set;
+  asked.set(value, names);
+  const copy = Array.isArray(value) ? value.map((element) => spyOn(element, asked)) : Object.fromEntries(Object.entries(value).map(([name, field]) => [name, spyOn(field, asked)]));
+  const note = (name) => typeof name === "string" && names.add(name);
+  return new Proxy(copy, {
+    get(target, name) {
+      note(name);
+      return Reflect.get(target, name);
+    },
+    has(target, name) {
+      note(name);
+      return Reflect.has(target, name);
+    }
+  });
+}
+function missingNames(parent, output, asked = new Set) {
+  const names = [...asked, ...isContainer(output) ? Object.keys(output) : []];
+  return new Map(names.filter((name) => !(name in parent)).map((name) => [foldedName(name), name]));
+}
+function foldedName(name) {
+  return name.replace(/[_-]/g, "").toLowerCase();
+}
+function placeOf(path) {
+  return path.map((name) => typeof name === "number" ? "*" : name).join(".");
+}
+function isSame(first, second) {
+  if (!isContainer(first) || !isContainer(second))
+    return first === second;
+  if (first instanceof Date && second instanceof Date)
+    return first.getTime() === second.getTime();
+  const names = Object.keys(first);
+  return (Array.isArray(first) || Object.getPrototypeOf(first) === Object.prototype) && names.length === Object.keys(second).length && names.every((name) => isSame(first[name], second[name]));
+}
+
+// src/portable/actor-arguments.ts
+var INVALID_CALL = "hedgerow.invalid_call";
+var UNKNOWN_METHOD = "hedgerow.unknown_method";
+var TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+var Integer = {
+  "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
+};
+var BUILT_IN = new Map([
+  [String, validatorOf("a string", (value) => typeof value === "string")],
+  [Number, validatorOf("a number", Number.isFinite)],
+  [Boolean, validatorOf("a boolean", (value) => typeof value === "boolean")]
+]);
+function validatorOf(expected, fits) {
+  return (value) => fits(value) ? { value } : { issues: [{ message: `expected ${expected}, got ${kindOf(value)}` }] };
+}
+function checkTypes(what, parameters, result) {
+  if (!Array.isArray(parameters))
+    throw usageError(`${what}: the parameters are ${kindOf(parameters)}: give an array of ${TYPES}`);
+  const index = parameters.findIndex((each) => !isType(each));
+  if (index >= 0)
+    throw usageError(`${what}: parameter ${index + 1} has no type: give ${TYPES}`);
+  if (result !== undefined && !isType(result))
+    throw usageError(`${what}: the result has no type: give ${TYPES}`);
+}
+function isType(given) {
+  const schema = given;
+  return BUILT_IN.has(given) || typeof schema?.["~standard"]?.validate === "function";
+}
+function declaredType(type) {
+  const validate = BUILT_IN.get(type) ?? ((value) => type["~standard"].validate(value));
+  return { validate, dropped: new DroppedFieldFinder(validate) };
+}
+
+class ArgumentChecker {
+  method;
+  #types;
+  constructor(method, parameters) {
+    this.method = method;
+    this.#types = parameters.map(declaredType);
+  }
+  check(args, site, checked = []) {
+    if (args.length > this.#types.length)
+      throw this.#countError(args);
+    while (checked.length < this.#types.length) {
+      const result = this.#types[checked.length].validate(args[checked.length]);
+      const pending = "then" in result ? result.then((settled) => this.#add(settled, args, site, checked)) : this.#add(result, args, site, checked);
+      if (pending !== undefined)
+        return pending.then(() => this.check(args, site, checked));
+    }
+    return checked;
+  }
+  #add(result, args, site, checked) {
+    const index = checked.length;
+    if (result.issues) {
+      if (index >= args.length)
+        throw this.#countError(args);
+      throw this.#argumentError(index, describeIssue(result.issues[0]));
+    }
+    checked.push(result.value);
+    return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
+      const mistake = fields.map(describeMistake).find((problem) => problem !== null);
+      if (mistake !== undefined)
+        throw this.#argumentError(index, mistake);
+      for (const { path } of fields)
+        site.warnings.warnOfDroppedField(site.key, `argument ${index + 1} of ${this.method}`, path);
+    });
+  }
+  #argumentError(index, problem) {
+    return new Rejected(INVALID_CALL, `${this.method}: argument ${index + 1}${problem}`);
+  }
+  #countError({ length }) {
+    const count = this.#types.length;
+    const expected = count === 1 ? "1 argument" : `${count} arguments`;
+    return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
+  }
+}
+
+class ResultChecker {
+  method;
+  #type;
+  constructor(method, type) {
+    this.method = method;
+    this.#type = declaredType(type);
+  }
+  async check(given, fail, site) {
+    const result = await this.#type.validate(given);
+    if (result.issues)
+      throw fail(`does not fit its type${describeIssue(result.issues[0])}`);
+    for (const { path } of (site && await this.#type.dropped.find(given, result.value)) ?? [])
+      site?.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+    return result.value;
+  }
+}
+function describeMistake({ path, intended }) {
+  const name = path.at(-1);
+  if (typeof name === "number")
+    return `${fieldText(path.slice(0, -1))}: the array is too long: give at most ${name} elements`;
+  if (intended === undefined)
+    return null;
+  return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
+}
+function describeIssue(issue) {
+  const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
+  return `${fieldText(path)}: ${issue?.message ?? "its schema refuses it"}`;
+}
+function fieldText(path) {
+  return path.length === 0 ? "" : `, field ${quotePath(path)}`;
+}
+
+// src/limits.ts
+var MAX_NAME_BYTES = 1024;
+var MAX_KEY_BYTES = 4096;
+var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_ID_BYTES = 128;
+var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
+var MAX_PUBLISH_MESSAGES = 1000;
+var MAX_PUBLISH_BYTES = 1024 * 1024;
+var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
+var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
+function checkName(name, what = "name") {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+function checkKey(key, limits = COMMON_LIMITS) {
+  checkFilled("key", key, limits.keyBytes);
+}
+function checkBytes(what, bytes, maxBytes) {
+  if (bytes.length > maxBytes)
+    throw tooLargeError(what, bytes.length, maxBytes);
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw usageError(`${what} is empty: give one`);
+}
+function exceeds(text, maxBytes) {
+  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
+}
+function checkText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, utf8Length(text), maxBytes);
+  if (!text.isWellFormed()) {
+    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLargeError(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+
 // src/portable/actor-dispatch.ts
 var utf82 = new TextDecoder("utf-8", { fatal: true });
 var NO_ARGUMENTS = [];
 function dispatcherOf(methods) {
   const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
-  return (state, data, step) => {
+  return (state, data, step, warnings) => {
     const { method, args } = decodeCall(data);
     const run = byName.get(method);
     if (run !== undefined)
-      return run(state, step, args);
+      return run(state, step, args, warnings);
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
@@ -655,13 +844,17 @@ function dispatcherOf(methods) {
 function runnerOf(name, method) {
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
-  const encode = (result) => faithfulJson(result ?? null, fail);
+  const resultChecker = method.result && new ResultChecker(name, method.result);
+  const encode = (result) => {
+    const json = faithfulJson(result ?? null, fail);
+    return resultChecker?.check(JSON.parse(json), fail).then(() => json) ?? json;
+  };
   const run = (state, step, args) => {
     const result = method(state, step, ...args);
     return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
   };
-  return (state, step, given) => {
-    const args = checker.check(given);
+  return (state, step, given, warnings) => {
+    const args = checker.check(given, { key: step.key, warnings });
     return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
   };
 }
@@ -698,6 +891,74 @@ function textOrNull(data) {
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
 
+// src/portable/replaced-objects.ts
+function shapeOf(initial) {
+  if (!isContainer(initial) || Array.isArray(initial))
+    return;
+  return new Map(Object.entries(initial).map(([name, field]) => [name, shapeOf(field)]));
+}
+
+class ReplacedObjects {
+  state;
+  #before;
+  constructor(state, shape) {
+    this.state = state;
+    this.#before = placesOf(state, shape);
+  }
+  lostFields() {
+    const replaced = this.#before.filter((place) => currentValueAt(place) !== place.value);
+    if (replaced.length === 0)
+      return [];
+    const old = new Set(this.#before.map(({ value }) => value));
+    const kept = new Set(placesOf(this.state, undefined).map(({ value }) => value));
+    const lost = [];
+    const compare = (place, successor) => {
+      const { value, shape } = place;
+      if (!isContainer(successor) || old.has(successor) || kept.has(value))
+        return;
+      if (Array.isArray(value) !== Array.isArray(successor))
+        return;
+      const names = [...namesOf(value)];
+      const isShared = (name) => Object.hasOwn(successor, name);
+      const isRecord = shape ? shape.size > 0 : !Array.isArray(value) && names.some(isShared);
+      for (const name of names) {
+        const field = value[name];
+        if (!isShared(name)) {
+          if (isRecord && !shape?.has(`${name}`))
+            lost.push([...pathOf(place), name]);
+        } else if (isContainer(field))
+          compare(childOf(place, name, field), successor[name]);
+      }
+    };
+    for (const place of replaced)
+      compare(place, currentValueAt(place));
+    return lost;
+  }
+}
+function placesOf(state, shape) {
+  const places = [{ value: state, name: "", parent: null, shape }];
+  for (const place of places) {
+    for (const name of namesOf(place.value)) {
+      const field = place.value[name];
+      if (isContainer(field))
+        places.push(childOf(place, name, field));
+    }
+  }
+  return places;
+}
+function namesOf(value) {
+  return Array.isArray(value) ? value.keys() : Object.keys(value);
+}
+function currentValueAt({ parent, name, value }) {
+  return parent === null ? value : parent.value[name];
+}
+function childOf(parent, name, value) {
+  return { value, name, parent, shape: parent.shape?.get(`${name}`) };
+}
+function pathOf({ parent, name }) {
+  return parent === null ? [] : [...pathOf(parent), name];
+}
+
 // src/portable/state-version.ts
 var VERSION_FIELD = "__hedgerow_version";
 var MAX_STATE_VERSION = 999999999;
@@ -707,19 +968,24 @@ function versionOfFields(state) {
 }
 function newerStateError(key, stored, known, reader = "its owner's handler") {
   const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but ${reader} has version ${known}`;
-  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+  const wayBack = `the old code as version ${stored + 1} with a migrate that undoes the change`;
+  const fix = `roll out the service of version ${stored}, or to go back, ${wayBack}`;
+  return new HedgerowError("no_handler", `${problem}: ${fix}`);
 }
 
 // src/portable/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
 var REPAIR_FIX = "put a valid state, or delete the key";
 var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
+var GENERATED_VALUE = /[\da-f]{8}(-[\da-f]{4}){3}-(?!0{12})[\da-f]{12}|\b[12]\d{9}(?!000)\d{3}\b|T(?!00:00:00)[\d:]{8}\.\d{3}/;
 
 class StateJson {
   initialFields;
   #initial;
   #kinds;
   #names;
+  #generated;
+  #shape;
   #migrate;
   version;
   constructor(what, { initial, version = 1, migrate }, initialFields) {
@@ -728,6 +994,8 @@ class StateJson {
     const fields = Object.entries(JSON.parse(this.#initial));
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
     this.#names = new Set(Object.keys(initial));
+    this.#generated = fields.filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value))).map(([name]) => name);
+    this.#shape = shapeOf(initial);
     this.#migrate = migrate;
     this.version = version;
   }
@@ -750,13 +1018,28 @@ class StateJson {
     if (changed !== null)
       throw fail(`${changed}: ${REPAIR_FIX}`);
     const isComplete = this.#missingField(state) === undefined;
-    if (warnings && (this.initialFields === "all" || !isComplete)) {
+    const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
+    if (warnings && (declaresAll || !isComplete)) {
       for (const name in state) {
         if (!this.#names.has(name))
           warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
+  }
+  noteObjects(state) {
+    return new ReplacedObjects(state, this.#shape);
+  }
+  mayDecodeDifferently(key, stored, decoded) {
+    if (this.version === 1 && this.#generated.length === 0)
+      return false;
+    const isCurrent = stored.startsWith(`{"${VERSION_FIELD}":${this.version},`);
+    if (this.version > 1 && !isCurrent && JSON.stringify(this.decode(key, stored)) !== decoded)
+      return true;
+    if (this.#generated.length === 0)
+      return false;
+    const fields = JSON.parse(stored);
+    return this.#generated.some((name) => !Object.hasOwn(fields, name));
   }
   #migrated(key, stored, from) {
     const what = `the migration from version ${from}`;
@@ -864,9 +1147,10 @@ function checkedKeyState(what, given, initialFields = "required") {
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
+  const handleMessage = (state, data, step) => handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
-      return { handlers, json, alarmTimeoutMs: null };
+      return { handlers, handleMessage, json, alarmTimeoutMs: null };
     throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
   }
   if (typeof onAlarm !== "function")
@@ -876,7 +1160,7 @@ function checkedKeyState(what, given, initialFields = "required") {
     const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
-  return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+  return { handlers, handleMessage, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
 }
 function checkAlarmLimit(what, handlers) {
   const { maxConcurrentAlarms: limit, onAlarm } = handlers;
@@ -931,8 +1215,13 @@ function checkedActor(what, given) {
     throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
   checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
   checkMethods(`${what}.methods`, methods);
-  const keyState = checkedKeyState(what, { ...options, onMessage: dispatcherOf(methods) }, "all");
-  const checked = { ...keyState, prefix, methodNames: Object.keys(methods) };
+  const handleMessage = dispatcherOf(methods);
+  const keyState = checkedKeyState(what, { ...options, onMessage: handleMessage }, "all");
+  const results = new Map(Object.entries(methods).map(([name, { result }]) => [
+    name,
+    result && new ResultChecker(name, result)
+  ]));
+  const checked = { ...keyState, handleMessage, prefix, results };
   checkedActors.set(given, checked);
   return checked;
 }
@@ -945,7 +1234,7 @@ function checkMethods(what, methods) {
       throw usageError(`${what}: the name ${name} is reserved: rename the method`);
     if (typeof method !== "function" || !("parameters" in method))
       throw usageError(`${what}.${name} declares no parameters: give ${example}`);
-    checkParameters(`${what}.${name}`, method.parameters);
+    checkTypes(`${what}.${name}`, method.parameters, Reflect.get(method, "result"));
   }
 }
 
@@ -955,11 +1244,12 @@ function actor(declaration) {
   return declaration;
 }
 function method(...given) {
-  const [parameters, run] = given.length === 1 ? [[], given[0]] : given;
-  checkParameters("method", parameters);
+  const run = given.pop();
+  const [parameters, result] = given.length === 0 ? [[]] : given;
+  checkTypes("method", parameters, result);
   if (typeof run !== "function")
     throw usageError(`method: the last argument is ${kindOf(run)}: give a function`);
-  return Object.assign(run.bind(undefined), { parameters });
+  return Object.assign(run.bind(undefined), { parameters, result });
 }
 // src/portable/key-state.ts
 function keyState(handlers) {
@@ -968,7 +1258,7 @@ function keyState(handlers) {
 // src/gen/hedgerow/v1/hedgerow_pb.ts
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
-var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIrcDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBEi0KDGhhbmRsZXJfZ2FwcxgNIAMoCzIXLmhlZGdlcm93LnYxLkhhbmRsZXJHYXBCCgoIX3Byb2JsZW1CCQoHX2F0dGFjaCJHCgpIYW5kbGVyR2FwEgwKBHJvbGUYASABKAkSDQoFY2F1c2UYAiABKAkSDwoHcHJvYmxlbRgDIAEoCRILCgNmaXgYBCABKAkiVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJInUKEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSAASFwoKZXJyb3JfY29kZRgEIAEoCUgBiAEBQgkKB291dGNvbWVCDQoLX2Vycm9yX2NvZGUiYAoVU3RyZWFtVG9MZWFkZXJSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIvCgRvcGVuGAIgASgLMh8uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuSABCBgoEcGFydCKGAQoSU3RyZWFtVG9MZWFkZXJPcGVuEj8KCG1ldGFkYXRhGAEgAygLMi0uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuLk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIiYKFlN0cmVhbVRvTGVhZGVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJiChZTdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIwCgRvcGVuGAIgASgLMiAuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3BlbkgAQgYKBHBhcnQisQEKE1N0cmVhbUJyb2FkY2FzdE9wZW4SQAoIbWV0YWRhdGEYASADKAsyLi5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuLk1ldGFkYXRhRW50cnkSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEicQoXU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASLQoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmVIAEIJCgdvdXRjb21lIi4KDVN0cmVhbUZhaWx1cmUSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIiwKCUJ5dGVCYXRjaBIOCgZ2YWx1ZXMYASABKAwSDwoHb2Zmc2V0cxgCIAEoDCKxAQoRT3BlblN0cmVhbVJlcXVlc3QSPgoIbWV0YWRhdGEYASADKAsyLC5oZWRnZXJvdy52MS5PcGVuU3RyZWFtUmVxdWVzdC5NZXRhZGF0YUVudHJ5EisKB21lbWJlcnMYAiABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1NZW1iZXJzGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI4Cg1TdHJlYW1NZW1iZXJzEhEKCXNraXBfc2VsZhgBIAEoCBIUCgxvbmx5X3NlbmRfdG8YAiADKAkiPwoST3BlblN0cmVhbVJlc3BvbnNlEg4KBnN0cmVhbRgBIAEoCRIZChFtYXhfbWVzc2FnZV9ieXRlcxgCIAEoDSJtChJXcml0ZVN0cmVhbVJlcXVlc3QSDgoGc3RyZWFtGAEgASgJEhAKCHNlcXVlbmNlGAIgASgEEigKCG1lc3NhZ2VzGAMgASgLMhYuaGVkZ2Vyb3cudjEuQnl0ZUJhdGNoEgsKA2VuZBgEIAEoCCI3ChNXcml0ZVN0cmVhbVJlc3BvbnNlEhAKCGFjY2VwdGVkGAEgASgIEg4KBmNsb3NlZBgCIAEoCCI1ChFSZWFkU3RyZWFtUmVxdWVzdBIOCgZzdHJlYW0YASABKAkSEAoIc2VxdWVuY2UYAiABKAQidgoSUmVhZFN0cmVhbVJlc3BvbnNlEiYKBXBhcnRzGAEgAygLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtUGFydBILCgNlbmQYAiABKAgSKwoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUicQoKU3RyZWFtUGFydBIMCgRub2RlGAEgASgJEigKCG1lc3NhZ2VzGAIgASgLMhYuaGVkZ2Vyb3cudjEuQnl0ZUJhdGNoEisKB2ZhaWx1cmUYAyABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlIiQKEkNsb3NlU3RyZWFtUmVxdWVzdBIOCgZzdHJlYW0YASABKAkiFQoTQ2xvc2VTdHJlYW1SZXNwb25zZSJUCg9XYXRjaExvZ1JlcXVlc3QSCwoDa2V5GAEgASgJEhQKB2Zyb21faWQYAiABKAlIAIgBARISCgpoZWFydGJlYXRzGAMgASgIQgoKCF9mcm9tX2lkIjUKEFdhdGNoTG9nUmVzcG9uc2USIQoFZW50cnkYASABKAsyEi5oZWRnZXJvdy52MS5FbnRyeSJmChJXYXRjaFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEg4KBmN1cnNvchgCIAEoCRISCgpoZWFydGJlYXRzGAMgASgIEhIKBXRpbWVkGAQgASgISACIAQFCCAoGX3RpbWVkIsMBChNXYXRjaFByZWZpeFJlc3BvbnNlEiMKB2VudHJpZXMYASADKAsyEi5oZWRnZXJvdy52MS5FbnRyeRIOCgZjdXJzb3IYAiABKAkSDgoGc3luY2VkGAMgASgIEg8KB3BhcnRpYWwYBCABKAgSKgoGb3V0YWdlGAUgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZRIqCgdlbGFwc2VkGAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImIKDlB1Ymxpc2hSZXF1ZXN0EisKCG1lc3NhZ2VzGAEgAygLMhkuaGVkZ2Vyb3cudjEuVG9waWNNZXNzYWdlEhEKCXB1Ymxpc2hlchgCIAEoCRIQCghzZXF1ZW5jZRgDIAEoBCIrCgxUb3BpY01lc3NhZ2USDQoFdG9waWMYASABKAkSDAoEZGF0YRgCIAEoDCIRCg9QdWJsaXNoUmVzcG9uc2UiNQoQU3Vic2NyaWJlUmVxdWVzdBINCgV0b3BpYxgBIAEoCRISCgpoZWFydGJlYXRzGAIgASgIIi4KEVN1YnNjcmliZVJlc3BvbnNlEgsKA2dhcBgBIAEoCBIMCgRkYXRhGAIgAygMIjYKEFdhdGNoRmVlZFJlcXVlc3QSIgoDYWRkGAEgAygLMhUuaGVkZ2Vyb3cudjEuRmVlZEl0ZW0iqQIKEVdhdGNoRmVlZFJlc3BvbnNlEgsKA2lkcxgBIAMoDRIOCgRmZWVkGAIgASgJSAASLgoGb3BlbmVkGAMgASgLMhwuaGVkZ2Vyb3cudjEuRmVlZEl0ZW1zT3BlbmVkSAASLAoDbG9nGAQgASgLMh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZUgAEjIKBnByZWZpeBgFIAEoCzIgLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVzcG9uc2VIABIvCgV0b3BpYxgGIAEoCzIeLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlc3BvbnNlSAASKwoHZmFpbHVyZRgHIAEoCzIYLmhlZGdlcm93LnYxLkZlZWRGYWlsdXJlSABCBwoFZXZlbnQiEQoPRmVlZEl0ZW1zT3BlbmVkIkgKC0ZlZWRGYWlsdXJlEg8KB21lc3NhZ2UYASABKAkSKAoGZGV0YWlsGAIgASgLMhguaGVkZ2Vyb3cudjEuRXJyb3JEZXRhaWwisQEKCEZlZWRJdGVtEgoKAmlkGAEgASgNEisKA2xvZxgCIAEoCzIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdEgAEjEKBnByZWZpeBgDIAEoCzIfLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVxdWVzdEgAEi4KBXRvcGljGAQgASgLMh0uaGVkZ2Vyb3cudjEuU3Vic2NyaWJlUmVxdWVzdEgAQgkKB3JlcXVlc3QiVQoRQ2hhbmdlRmVlZFJlcXVlc3QSDAoEZmVlZBgBIAEoCRIiCgNhZGQYAiADKAsyFS5oZWRnZXJvdy52MS5GZWVkSXRlbRIOCgZyZW1vdmUYAyADKA0iFAoSQ2hhbmdlRmVlZFJlc3BvbnNlIoYBCg9Ib2xkTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBCABKAkSEgoFbGFiZWwYBSABKAlIAIgBAUIICgZfbGFiZWwiSwoQSG9sZExvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJ5ChRIb2xkU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCSJQChVIb2xkU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iHwoPS2VlcEhvbGRSZXF1ZXN0EgwKBGhvbGQYASABKAkiPAoQS2VlcEhvbGRSZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiLXAQoSQWNxdWlyZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgV0b2tlbhgEIAEoCRIpCgZ3YWl0ZWQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEgoFbGFiZWwYBiABKAlIAIgBARIUCgd3YWl0X2lkGAcgASgJSAGIAQFCCAoGX2xhYmVsQgoKCF93YWl0X2lkIk4KE0FjcXVpcmVMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMQoSUmVsZWFzZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiJwoTUmVsZWFzZUxvY2tSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCLJAQoXQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkSKQoGd2FpdGVkGAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKB3dhaXRfaWQYByABKAlIAIgBAUIKCghfd2FpdF9pZCJTChhBY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iUgoXUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCRIRCgRob2xkGAMgASgJSACIAQFCBwoFX2hvbGQiLAoYUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIiQKEUNhbmNlbFdhaXRSZXF1ZXN0Eg8KB3dhaXRfaWQYASABKAkiFAoSQ2FuY2VsV2FpdFJlc3BvbnNlIisKDUNsYWltc1JlcXVlc3QSEQoEbmFtZRgBIAEoCUgAiAEBQgcKBV9uYW1lIqgBCg5DbGFpbXNSZXNwb25zZRItCgpsZWFzZV9sZWZ0GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEicKBWxvY2tzGAIgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSLAoKc2VtYXBob3JlcxgDIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEhAKCGxlZnRfb3V0GAQgASgNItcBCgtDbGFpbVN0YXR1cxIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEiYKB2hvbGRlcnMYAyADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIMCgRoZWxkGAQgASgNEiYKB3dhaXRlcnMYBSADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIPCgd3YWl0aW5nGAYgASgNEg0KBXRva2VuGAcgASgJEi0KCmxlYXNlX2xlZnQYCCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24inQEKCENsYWltYW50EgwKBG5vZGUYASABKAkSDQoFb3duZXIYAiABKAkSKQoGd2FpdGVkGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWxhYmVsGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdyZXZva2VkGAYgASgIIjAKEVJldm9rZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiZwoSUmV2b2tlTG9ja1Jlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMgoTUmV2b2tlUGVybWl0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBW93bmVyGAIgASgJImkKFFJldm9rZVBlcm1pdFJlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iLAoPU3RlcERvd25SZXF1ZXN0EgoKAnRvGAEgASgJEg0KBXRva2VuGAIgASgJIkEKEFN0ZXBEb3duUmVzcG9uc2USDgoGZm9ybWVyGAEgASgJEg4KBmxlYWRlchgCIAEoCRINCgV0b2tlbhgDIAEoCSIPCg1TaGFyZHNSZXF1ZXN0IkkKDlNoYXJkc1Jlc3BvbnNlEg4KBnNoYXJkcxgBIAEoDRInCgZvd25lcnMYAiADKAsyFy5oZWRnZXJvdy52MS5TaGFyZE93bmVyIi0KClNoYXJkT3duZXISDwoHYWRkcmVzcxgBIAEoCRIOCgZzaGFyZHMYAiADKA0iFgoUU3RhdGVQcmVmaXhlc1JlcXVlc3QiKQoVU3RhdGVQcmVmaXhlc1Jlc3BvbnNlEhAKCHByZWZpeGVzGAEgAygJIj0KFUFkZFN0YXRlUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSFAoMdHJpbV9oaXN0b3J5GAIgASgIIicKFkFkZFN0YXRlUHJlZml4UmVzcG9uc2USDQoFYWRkZWQYASABKAgiKgoYUmVtb3ZlU3RhdGVQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCSIbChlSZW1vdmVTdGF0ZVByZWZpeFJlc3BvbnNlIhQKEkFsYXJtQ291bnRzUmVxdWVzdCJTChNBbGFybUNvdW50c1Jlc3BvbnNlEisKCHByZWZpeGVzGAEgAygLMhkuaGVkZ2Vyb3cudjEuUHJlZml4QWxhcm1zEg8KB3BhcnRpYWwYAiABKAgifwoMUHJlZml4QWxhcm1zEg4KBnByZWZpeBgBIAEoCRIPCgdwZW5kaW5nGAIgASgNEgwKBGxhdGUYAyABKA0SDgoGZmFpbGVkGAQgASgNEjAKC2xhdGVfY2F1c2VzGAUgAygLMhsuaGVkZ2Vyb3cudjEuTGF0ZUFsYXJtQ2F1c2UiSQoOTGF0ZUFsYXJtQ2F1c2USDAoEdGV4dBgBIAEoCRINCgVjb3VudBgCIAEoDRILCgNrZXkYAyABKAkSDQoFZXJyb3IYBCABKAkiZgoNQWxhcm1zUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSJwoGcGhhc2VzGAIgAygOMhcuaGVkZ2Vyb3cudjEuQWxhcm1QaGFzZRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDSJICg5BbGFybXNSZXNwb25zZRIoCgZhbGFybXMYASADKAsyGC5oZWRnZXJvdy52MS5BbGFybVN0YXR1cxIMCgRuZXh0GAIgASgJIo0BCgtBbGFybVN0YXR1cxILCgNrZXkYASABKAkSJgoFcGhhc2UYAiABKA4yFy5oZWRnZXJvdy52MS5BbGFybVBoYXNlEigKBHRpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCGF0dGVtcHRzGAQgASgNEg0KBWVycm9yGAUgASgJIjMKElJldHJ5QWxhcm1zUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFYWZ0ZXIYAiABKAkiNAoTUmV0cnlBbGFybXNSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNEgwKBG5leHQYAiABKAkiEgoQU2NoZWR1bGVzUmVxdWVzdCJDChFTY2hlZHVsZXNSZXNwb25zZRIuCglzY2hlZHVsZXMYASADKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyKaAgoOU2NoZWR1bGVTdGF0dXMSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCRIoCgRuZXh0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxsYXN0X3N1Y2Nlc3MYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiQKBHJ1bnMYBiADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSFQoNbGVnYWN5X2hvbGRlchgHIAEoCRIyCglwYXVzZWRfYXQYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSACIAQFCDAoKX3BhdXNlZF9hdCLaAQoJUnVuU3RhdHVzEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB2F0dGVtcHQYAiABKA0SDAoEbm9kZRgDIAEoCRIpCgViZWdhbhgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFZW5kZWQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB291dGNvbWUYBiABKAkSDQoFZXJyb3IYByABKAkSDgoGbWFudWFsGAggASgIIiMKE1NjaGVkdWxlUnVuc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI8ChRTY2hlZHVsZVJ1bnNSZXNwb25zZRIkCgRydW5zGAEgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiIKElJ1blNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIjoKE1J1blNjaGVkdWxlUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiQKFFBhdXNlU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiRgoVUGF1c2VTY2hlZHVsZVJlc3BvbnNlEi0KCHNjaGVkdWxlGAEgASgLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMiJQoVUmVzdW1lU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiRwoWUmVzdW1lU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFURlbGV0ZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2UiogIKEUFjcXVpcmVSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SDwoHcmV0cmllcxgFIAEoDRIqCgd0aW1lb3V0GAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhUKCGNhdGNoX3VwGAcgASgISACIAQESDgoGd29ya2VyGAggASgJEicKBHdhaXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYCiABKAgSFAoHd2FpdF9pZBgLIAEoCUgBiAEBQgsKCV9jYXRjaF91cEIKCghfd2FpdF9pZCKoAQoSQWNxdWlyZVJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cxIMCgRsb2NrGAIgASgJEg0KBXRva2VuGAMgASgJEigKBWxlYXNlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAUgASgIEhQKDG92ZXJydWxlZF9ieRgGIAEoCSIuCg9SZW5ld1J1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJPChBSZW5ld1J1blJlc3BvbnNlEigKBWxlYXNlGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCXRpbWVkX291dBgCIAEoCCJPChBGaW5pc2hSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkSDwoHb3V0Y29tZRgDIAEoCRINCgVlcnJvchgEIAEoCSI4ChFGaW5pc2hSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiXAoRU3BpbGxXcml0ZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIoCgZsaW1pdHMYAiABKAsyGC5oZWRnZXJvdy52MS5TcGlsbExpbWl0cxIPCgdyZWNvcmRzGAMgAygMIowBCgtTcGlsbExpbWl0cxIZCgxtZW1vcnlfYnl0ZXMYASABKARIAIgBARIXCgpkaXNrX2J5dGVzGAIgASgESAGIAQESKQoGZXhwaXJ5GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uQg8KDV9tZW1vcnlfYnl0ZXNCDQoLX2Rpc2tfYnl0ZXMiXwoSU3BpbGxXcml0ZVJlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSJwoFc3RvcmUYAiABKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cxIPCgdjcmVhdGVkGAMgASgIIvcDCgtTcGlsbFN0YXR1cxIPCgdyZWNvcmRzGAEgASgEEg0KBWJ5dGVzGAIgASgEEiwKDGxvY2FsX21lbW9yeRgDIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIqCgpsb2NhbF9kaXNrGAQgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEi0KDXJlbW90ZV9tZW1vcnkYBSABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKwoLcmVtb3RlX2Rpc2sYBiABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISDAoEbmFtZRgHIAEoCRIoCgZsaW1pdHMYCCABKAsyGC5oZWRnZXJvdy52MS5TcGlsbExpbWl0cxISCgpyZWZlcmVuY2VzGAkgASgNEgwKBGxvc3QYCiABKAQSFAoMb3V0X29mX3JlYWNoGAsgASgEEhMKBmhhbmRsZRgMIAEoCUgAiAEBEh0KEG1heF9yZWNvcmRfYnl0ZXMYDSABKA1IAYgBARIYCgttZW1vcnlfdXNlZBgOIAEoBEgCiAEBEhYKCWRpc2tfdXNlZBgPIAEoBEgDiAEBQgkKB19oYW5kbGVCEwoRX21heF9yZWNvcmRfYnl0ZXNCDgoMX21lbW9yeV91c2VkQgwKCl9kaXNrX3VzZWQiTwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSFQoIc2VnbWVudHMYAyABKA1IAIgBAUILCglfc2VnbWVudHMiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyJKChBTcGlsbE9wZW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMiPAoRU3BpbGxPcGVuUmVzcG9uc2USJwoFc3RvcmUYASABKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyIhChBTcGlsbEZpbmRSZXF1ZXN0Eg0KBXN0b3JlGAEgASgJIjwKEVNwaWxsRmluZFJlc3BvbnNlEicKBXN0b3JlGAEgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMibAoSU3BpbGxBcHBlbmRSZXF1ZXN0Eg4KBmhhbmRsZRgBIAEoCRIOCgZ3cml0ZXIYAiABKAQSDQoFZmlyc3QYAyABKAQSJwoHcmVjb3JkcxgEIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaCIlChNTcGlsbEFwcGVuZFJlc3BvbnNlEg4KBndyaXRlchgBIAEoBCJJChFTcGlsbEZldGNoUmVxdWVzdBIOCgZoYW5kbGUYASABKAkSDAoEZnJvbRgCIAEoBBIPCgJ0bxgDIAEoBEgAiAEBQgUKA190byJJChJTcGlsbEZldGNoUmVzcG9uc2USJwoHcmVjb3JkcxgBIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaBIKCgJ0bxgCIAEoBCIiChBTcGlsbEZyZWVSZXF1ZXN0Eg4KBmhhbmRsZRgBIAEoCSITChFTcGlsbEZyZWVSZXNwb25zZSI8ChFCYXRjaFJlYWRzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkEKEkJhdGNoUmVhZHNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaFdyaXRlc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaFdyaXRlc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoQ2xhaW1zUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoQ2xhaW1zUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiawoLQmF0Y2hlZENhbGwSDgoGbWV0aG9kGAEgASgJEg8KB3JlcXVlc3QYAiABKAwSEgoKdGltZW91dF9tcxgDIAEoDRITCgt0cmFjZXBhcmVudBgEIAEoCRISCgp0cmFjZXN0YXRlGAUgASgJIn8KDUJhdGNoZWRSZXN1bHQSDQoFaW5kZXgYASABKA0SEgoIcmVzcG9uc2UYAiABKAxIABIqCgVlcnJvchgDIAEoCzIZLmhlZGdlcm93LnYxLkJhdGNoZWRFcnJvckgAEhQKCnNlbmRfYWxvbmUYBCABKAhIAEIJCgdvdXRjb21lIlkKDEJhdGNoZWRFcnJvchIOCgZzdGF0dXMYASABKA0SDwoHbWVzc2FnZRgCIAEoCRIoCgZkZXRhaWwYAyABKAsyGC5oZWRnZXJvdy52MS5FcnJvckRldGFpbCJUCg1BdHRhY2hSZXF1ZXN0Eg8KB3Byb2Nlc3MYASABKAkSMgoOc3RhdGVfaGFuZGxlcnMYAiABKAsyGi5oZWRnZXJvdy52MS5TdGF0ZUhhbmRsZXJzIjwKDVN0YXRlSGFuZGxlcnMSKwoIaGFuZGxlcnMYASADKAsyGS5oZWRnZXJvdy52MS5TdGF0ZUhhbmRsZXIirwEKDFN0YXRlSGFuZGxlchIOCgZwcmVmaXgYASABKAkSFQoNaGFuZGxlc19hbGFybRgCIAEoCBIYChBhbGFybV90aW1lb3V0X21zGAMgASgNEhQKB3ZlcnNpb24YBCABKA1IAIgBARIiChVtYXhfY29uY3VycmVudF9hbGFybXMYBSABKA1IAYgBAUIKCghfdmVyc2lvbkIYChZfbWF4X2NvbmN1cnJlbnRfYWxhcm1zItsCCg5BdHRhY2hSZXNwb25zZRISCgphdHRhY2htZW50GAEgASgJEgwKBG5vZGUYAiABKAkSDAoEbmFtZRgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhITCgtsZWFkZXJfbG9jaxgFIAEoCRIOCgZzaGFyZHMYBiABKA0SGQoRc2hhcmRfbG9ja19wcmVmaXgYByABKAkSGQoRbWF4X21lc3NhZ2VfYnl0ZXMYCCABKA0SFwoKcnVuc19zdGVwcxgJIAEoCEgAiAEBEiIKFWNoZWNrc19zdGF0ZV92ZXJzaW9ucxgKIAEoCEgBiAEBEhsKDnJlbGF5c19zdHJlYW1zGAsgASgISAKIAQFCDQoLX3J1bnNfc3RlcHNCGAoWX2NoZWNrc19zdGF0ZV92ZXJzaW9uc0IRCg9fcmVsYXlzX3N0cmVhbXMi0AEKFlJlbmV3QXR0YWNobWVudFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghzZXF1ZW5jZRgCIAEoBBIPCgdhcHBsaWVkGAMgASgEEiMKBmluX3VzZRgEIAEoCzITLmhlZGdlcm93LnYxLkdyYW50cxIoCgVyb2xlcxgFIAEoCzIZLmhlZGdlcm93LnYxLlByb2Nlc3NSb2xlcxIwCg10YXNrX2ZhaWx1cmVzGAYgASgLMhkuaGVkZ2Vyb3cudjEuVGFza0ZhaWx1cmVzIlkKDFRhc2tGYWlsdXJlcxIOCgZsZWFkZXIYASABKAQSDQoFb3duZXIYAiABKAQSDAoEbG9jaxgDIAEoBBIcChRsZWFkZXJfa2VlcHNfZmFpbGluZxgEIAEoCCLeAQoXUmVuZXdBdHRhY2htZW50UmVzcG9uc2USIQoEaGVsZBgBIAEoCzITLmhlZGdlcm93LnYxLkdyYW50cxIvCgxsZWFkZXJfbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLwoMc2hhcmRzX2xlYXNlGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KC3JlbmV3X2FmdGVyGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg4KBmxlYWRlchgFIAEoCSKOAQoGR3JhbnRzEhQKDGxlYWRlcl90b2tlbhgBIAEoCRI6CgxzaGFyZF90b2tlbnMYAiADKAsyJC5oZWRnZXJvdy52MS5HcmFudHMuU2hhcmRUb2tlbnNFbnRyeRoyChBTaGFyZFRva2Vuc0VudHJ5EgsKA2tleRgBIAEoDRINCgV2YWx1ZRgCIAEoCToCOAEilwIKDFByb2Nlc3NSb2xlcxINCgVsZWFkcxgBIAEoCBIMCgRvd25zGAIgASgIEhQKDGhhbmRsZXNfc2VuZBgDIAEoCBIZChFoYW5kbGVzX2Jyb2FkY2FzdBgEIAEoCBITCgtoYW5kbGVzX2tleRgFIAEoCBIcCg9oYXNfbGVhZGVyX3Rhc2sYBiABKAhIAIgBARIbCg5oYW5kbGVzX3N0cmVhbRgHIAEoCEgBiAEBEiUKGGhhbmRsZXNfc3RyZWFtX2Jyb2FkY2FzdBgIIAEoCEgCiAEBQhIKEF9oYXNfbGVhZGVyX3Rhc2tCEQoPX2hhbmRsZXNfc3RyZWFtQhsKGV9oYW5kbGVzX3N0cmVhbV9icm9hZGNhc3QiUAoWV2F0Y2hBdHRhY2htZW50UmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEIqIBChdXYXRjaEF0dGFjaG1lbnRSZXNwb25zZRIpCgpkZWxpdmVyaWVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuRGVsaXZlcnkSEAoIY2FuY2VsZWQYAiADKAQSKgoHbWVtYmVycxgDIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIRCglyZW5ld19ub3cYBCABKAgSCwoDZ2FwGAUgASgIIskCCghEZWxpdmVyeRIOCgZudW1iZXIYASABKAQSJwoEa2luZBgCIAEoDjIZLmhlZGdlcm93LnYxLkRlbGl2ZXJ5S2luZBIMCgRkYXRhGAMgASgMEgoKAmlkGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDAoEZnJvbRgGIAEoCRISCgp0aW1lb3V0X21zGAcgASgNEg0KBXRva2VuGAggASgJEgsKA2tleRgJIAEoCRINCgVzaGFyZBgKIAEoDRIPCgdjYWxsZXJzGAsgASgJEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkSJAoEc3RlcBgOIAEoCzIWLmhlZGdlcm93LnYxLlN0ZXBJbnB1dBIsCgZzdHJlYW0YDyABKAsyHC5oZWRnZXJvdy52MS5EZWxpdmVyZWRTdHJlYW0ijAEKD0RlbGl2ZXJlZFN0cmVhbRIKCgJpZBgBIAEoCRI8CghtZXRhZGF0YRgCIAMoCzIqLmhlZGdlcm93LnYxLkRlbGl2ZXJlZFN0cmVhbS5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKdAQoJU3RlcElucHV0Eg4KBnByZWZpeBgBIAEoCRISCgVzdGF0ZRgCIAEoCUgAiAEBEhAKCGlzX2FsYXJtGAMgASgIEi4KCmFsYXJtX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKB3RpbWVfbXMYBSABKAFIAYgBAUIICgZfc3RhdGVCCgoIX3RpbWVfbXMipAEKClN0ZXBDaGFuZ2USEgoFc3RhdGUYASABKAlIAIgBARIYCgthbGFybV9pbl9tcxgCIAEoAUgBiAEBEhQKDGNhbmNlbF9hbGFybRgDIAEoCBIOCgZkZWxldGUYBCABKAgSGAoLYWxhcm1fYXRfbXMYBSABKAFIAogBAUIICgZfc3RhdGVCDgoMX2FsYXJtX2luX21zQg4KDF9hbGFybV9hdF9tcyInCglSZWplY3Rpb24SDAoEY29kZRgBIAEoCRIMCgR0ZXh0GAIgASgJIlsKF0ZpbmlzaERlbGl2ZXJpZXNSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSLAoHcmVzdWx0cxgCIAMoCzIbLmhlZGdlcm93LnYxLkRlbGl2ZXJ5UmVzdWx0IrUBCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAEikKCXJlamVjdGlvbhgFIAEoCzIWLmhlZGdlcm93LnYxLlJlamVjdGlvbhInCgZjaGFuZ2UYBiABKAsyFy5oZWRnZXJvdy52MS5TdGVwQ2hhbmdlQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLmAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAkSKQoJcmVqZWN0aW9uGAkgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uQgoKCF9jdXJyZW50IicKC0xvc3RSZWNvcmRzEgwKBGZyb20YASABKAQSCgoCdG8YAiABKAQqcAoKQWxhcm1QaGFzZRIbChdBTEFSTV9QSEFTRV9VTlNQRUNJRklFRBAAEhcKE0FMQVJNX1BIQVNFX1BFTkRJTkcQARIUChBBTEFSTV9QSEFTRV9MQVRFEAISFgoSQUxBUk1fUEhBU0VfRkFJTEVEEAMqeQoMRGVsaXZlcnlLaW5kEh0KGURFTElWRVJZX0tJTkRfVU5TUEVDSUZJRUQQABIWChJERUxJVkVSWV9LSU5EX1NFTkQQARIbChdERUxJVkVSWV9LSU5EX0JST0FEQ0FTVBACEhUKEURFTElWRVJZX0tJTkRfS0VZEAMyhiwKD0hlZGdlcm93U2VydmljZRJBCgZTdGF0dXMSGi5oZWRnZXJvdy52MS5TdGF0dXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU3RhdHVzUmVzcG9uc2USOAoDUHV0EhcuaGVkZ2Vyb3cudjEuUHV0UmVxdWVzdBoYLmhlZGdlcm93LnYxLlB1dFJlc3BvbnNlEkcKCFRyYW5zYWN0EhwuaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXNwb25zZRJBCgZEZWxldGUSGi5oZWRnZXJvdy52MS5EZWxldGVSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGVsZXRlUmVzcG9uc2USPgoFUHVyZ2USGS5oZWRnZXJvdy52MS5QdXJnZVJlcXVlc3QaGi5oZWRnZXJvdy52MS5QdXJnZVJlc3BvbnNlEjgKA0dldBIXLmhlZGdlcm93LnYxLkdldFJlcXVlc3QaGC5oZWRnZXJvdy52MS5HZXRSZXNwb25zZRI7CgRLZXlzEhguaGVkZ2Vyb3cudjEuS2V5c1JlcXVlc3QaGS5oZWRnZXJvdy52MS5LZXlzUmVzcG9uc2USOwoETGlzdBIYLmhlZGdlcm93LnYxLkxpc3RSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlzdFJlc3BvbnNlEjsKBFNlbmQSGC5oZWRnZXJvdy52MS5TZW5kUmVxdWVzdBoZLmhlZGdlcm93LnYxLlNlbmRSZXNwb25zZRI+CgVPd25lchIZLmhlZGdlcm93LnYxLk93bmVyUmVxdWVzdBoaLmhlZGdlcm93LnYxLk93bmVyUmVzcG9uc2USUAoLU2VuZFRvT3duZXISHy5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlcXVlc3QaIC5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJNCgpPcGVuU3RyZWFtEh4uaGVkZ2Vyb3cudjEuT3BlblN0cmVhbVJlcXVlc3QaHy5oZWRnZXJvdy52MS5PcGVuU3RyZWFtUmVzcG9uc2USUAoLV3JpdGVTdHJlYW0SHy5oZWRnZXJvdy52MS5Xcml0ZVN0cmVhbVJlcXVlc3QaIC5oZWRnZXJvdy52MS5Xcml0ZVN0cmVhbVJlc3BvbnNlEk0KClJlYWRTdHJlYW0SHi5oZWRnZXJvdy52MS5SZWFkU3RyZWFtUmVxdWVzdBofLmhlZGdlcm93LnYxLlJlYWRTdHJlYW1SZXNwb25zZRJQCgtDbG9zZVN0cmVhbRIfLmhlZGdlcm93LnYxLkNsb3NlU3RyZWFtUmVxdWVzdBogLmhlZGdlcm93LnYxLkNsb3NlU3RyZWFtUmVzcG9uc2USVQoMV2F0Y2hNZW1iZXJzEiAuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVxdWVzdBohLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1Jlc3BvbnNlMAESSQoIV2F0Y2hMb2cSHC5oZWRnZXJvdy52MS5XYXRjaExvZ1JlcXVlc3QaHS5oZWRnZXJvdy52MS5XYXRjaExvZ1Jlc3BvbnNlMAESUgoLV2F0Y2hQcmVmaXgSHy5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlcXVlc3QaIC5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlc3BvbnNlMAESRAoHUHVibGlzaBIbLmhlZGdlcm93LnYxLlB1Ymxpc2hSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuUHVibGlzaFJlc3BvbnNlEkwKCVN1YnNjcmliZRIdLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlcXVlc3QaHi5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXNwb25zZTABEkwKCVdhdGNoRmVlZBIdLmhlZGdlcm93LnYxLldhdGNoRmVlZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5XYXRjaEZlZWRSZXNwb25zZTABEk0KCkNoYW5nZUZlZWQSHi5oZWRnZXJvdy52MS5DaGFuZ2VGZWVkUmVxdWVzdBofLmhlZGdlcm93LnYxLkNoYW5nZUZlZWRSZXNwb25zZRJJCghIb2xkTG9jaxIcLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVzcG9uc2UwARJYCg1Ib2xkU2VtYXBob3JlEiEuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVzcG9uc2UwARJHCghLZWVwSG9sZBIcLmhlZGdlcm93LnYxLktlZXBIb2xkUmVxdWVzdBodLmhlZGdlcm93LnYxLktlZXBIb2xkUmVzcG9uc2USUAoLQWNxdWlyZUxvY2sSHy5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1Jlc3BvbnNlElAKC1JlbGVhc2VMb2NrEh8uaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXNwb25zZRJfChBBY3F1aXJlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USXwoQUmVsZWFzZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEk0KCkNhbmNlbFdhaXQSHi5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVxdWVzdBofLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXNwb25zZRJBCgZDbGFpbXMSGi5oZWRnZXJvdy52MS5DbGFpbXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2USTQoKUmV2b2tlTG9jaxIeLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1Jlc3BvbnNlElMKDFJldm9rZVBlcm1pdBIgLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXNwb25zZRJHCghTdGVwRG93bhIcLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVxdWVzdBodLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVzcG9uc2USQQoGU2hhcmRzEhouaGVkZ2Vyb3cudjEuU2hhcmRzUmVxdWVzdBobLmhlZGdlcm93LnYxLlNoYXJkc1Jlc3BvbnNlElYKDVN0YXRlUHJlZml4ZXMSIS5oZWRnZXJvdy52MS5TdGF0ZVByZWZpeGVzUmVxdWVzdBoiLmhlZGdlcm93LnYxLlN0YXRlUHJlZml4ZXNSZXNwb25zZRJZCg5BZGRTdGF0ZVByZWZpeBIiLmhlZGdlcm93LnYxLkFkZFN0YXRlUHJlZml4UmVxdWVzdBojLmhlZGdlcm93LnYxLkFkZFN0YXRlUHJlZml4UmVzcG9uc2USYgoRUmVtb3ZlU3RhdGVQcmVmaXgSJS5oZWRnZXJvdy52MS5SZW1vdmVTdGF0ZVByZWZpeFJlcXVlc3QaJi5oZWRnZXJvdy52MS5SZW1vdmVTdGF0ZVByZWZpeFJlc3BvbnNlElAKC0FsYXJtQ291bnRzEh8uaGVkZ2Vyb3cudjEuQWxhcm1Db3VudHNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQWxhcm1Db3VudHNSZXNwb25zZRJBCgZBbGFybXMSGi5oZWRnZXJvdy52MS5BbGFybXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQWxhcm1zUmVzcG9uc2USUAoLUmV0cnlBbGFybXMSHy5oZWRnZXJvdy52MS5SZXRyeUFsYXJtc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZXRyeUFsYXJtc1Jlc3BvbnNlEkoKCVNjaGVkdWxlcxIdLmhlZGdlcm93LnYxLlNjaGVkdWxlc1JlcXVlc3QaHi5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXNwb25zZRJTCgxTY2hlZHVsZVJ1bnMSIC5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVzcG9uc2USUAoLUnVuU2NoZWR1bGUSHy5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlcXVlc3QaIC5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlc3BvbnNlElYKDVBhdXNlU2NoZWR1bGUSIS5oZWRnZXJvdy52MS5QYXVzZVNjaGVkdWxlUmVxdWVzdBoiLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXNwb25zZRJZCg5SZXN1bWVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLlJlc3VtZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USWQoORGVsZXRlU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlc3BvbnNlEk0KCkFjcXVpcmVSdW4SHi5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVxdWVzdBofLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXNwb25zZRJHCghSZW5ld1J1bhIcLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVxdWVzdBodLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVzcG9uc2USSgoJRmluaXNoUnVuEh0uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVxdWVzdBoeLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlc3BvbnNlEk8KClNwaWxsV3JpdGUSHi5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXNwb25zZSgBEkwKCVNwaWxsUmVhZBIdLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXNwb25zZTABEk0KClNwaWxsQ2xvc2USHi5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXNwb25zZRJNCgpTcGlsbFN0YXRzEh4uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1JlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVzcG9uc2USSgoJU3BpbGxPcGVuEh0uaGVkZ2Vyb3cudjEuU3BpbGxPcGVuUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsT3BlblJlc3BvbnNlEkoKCVNwaWxsRmluZBIdLmhlZGdlcm93LnYxLlNwaWxsRmluZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbEZpbmRSZXNwb25zZRJQCgtTcGlsbEFwcGVuZBIfLmhlZGdlcm93LnYxLlNwaWxsQXBwZW5kUmVxdWVzdBogLmhlZGdlcm93LnYxLlNwaWxsQXBwZW5kUmVzcG9uc2USTQoKU3BpbGxGZXRjaBIeLmhlZGdlcm93LnYxLlNwaWxsRmV0Y2hSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxGZXRjaFJlc3BvbnNlEkoKCVNwaWxsRnJlZRIdLmhlZGdlcm93LnYxLlNwaWxsRnJlZVJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbEZyZWVSZXNwb25zZRJPCgpCYXRjaFJlYWRzEh4uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVzcG9uc2UwARJSCgtCYXRjaFdyaXRlcxIfLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVzcG9uc2UwARJSCgtCYXRjaENsYWltcxIfLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVzcG9uc2UwARJBCgZBdHRhY2gSGi5oZWRnZXJvdy52MS5BdHRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXR0YWNoUmVzcG9uc2USXAoPUmVuZXdBdHRhY2htZW50EiMuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVxdWVzdBokLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlc3BvbnNlEl4KD1dhdGNoQXR0YWNobWVudBIjLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXNwb25zZTABEl8KEEZpbmlzaERlbGl2ZXJpZXMSJC5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBolLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXNwb25zZRJBCgZEZXRhY2gSGi5oZWRnZXJvdy52MS5EZXRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGV0YWNoUmVzcG9uc2USVgoNTG9va1VwU2hhcmRlchIhLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTG9va1VwU2hhcmRlclJlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIrcDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBEi0KDGhhbmRsZXJfZ2FwcxgNIAMoCzIXLmhlZGdlcm93LnYxLkhhbmRsZXJHYXBCCgoIX3Byb2JsZW1CCQoHX2F0dGFjaCJHCgpIYW5kbGVyR2FwEgwKBHJvbGUYASABKAkSDQoFY2F1c2UYAiABKAkSDwoHcHJvYmxlbRgDIAEoCRILCgNmaXgYBCABKAkiVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJInUKEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSAASFwoKZXJyb3JfY29kZRgEIAEoCUgBiAEBQgkKB291dGNvbWVCDQoLX2Vycm9yX2NvZGUiYAoVU3RyZWFtVG9MZWFkZXJSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIvCgRvcGVuGAIgASgLMh8uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuSABCBgoEcGFydCKGAQoSU3RyZWFtVG9MZWFkZXJPcGVuEj8KCG1ldGFkYXRhGAEgAygLMi0uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuLk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIiYKFlN0cmVhbVRvTGVhZGVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJiChZTdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIwCgRvcGVuGAIgASgLMiAuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3BlbkgAQgYKBHBhcnQisQEKE1N0cmVhbUJyb2FkY2FzdE9wZW4SQAoIbWV0YWRhdGEYASADKAsyLi5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuLk1ldGFkYXRhRW50cnkSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEicQoXU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASLQoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmVIAEIJCgdvdXRjb21lIi4KDVN0cmVhbUZhaWx1cmUSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIiwKCUJ5dGVCYXRjaBIOCgZ2YWx1ZXMYASABKAwSDwoHb2Zmc2V0cxgCIAEoDCKxAQoRT3BlblN0cmVhbVJlcXVlc3QSPgoIbWV0YWRhdGEYASADKAsyLC5oZWRnZXJvdy52MS5PcGVuU3RyZWFtUmVxdWVzdC5NZXRhZGF0YUVudHJ5EisKB21lbWJlcnMYAiABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1NZW1iZXJzGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI4Cg1TdHJlYW1NZW1iZXJzEhEKCXNraXBfc2VsZhgBIAEoCBIUCgxvbmx5X3NlbmRfdG8YAiADKAkiVAoST3BlblN0cmVhbVJlc3BvbnNlEg4KBnN0cmVhbRgBIAEoCRIZChFtYXhfbWVzc2FnZV9ieXRlcxgCIAEoDRITCgtiYXRjaF9ieXRlcxgDIAEoDSJ9ChJXcml0ZVN0cmVhbVJlcXVlc3QSDgoGc3RyZWFtGAEgASgJEhAKCHNlcXVlbmNlGAIgASgEEigKCG1lc3NhZ2VzGAMgASgLMhYuaGVkZ2Vyb3cudjEuQnl0ZUJhdGNoEgsKA2VuZBgEIAEoCBIOCgZvZmZlcnMYBSABKAgiWgoTV3JpdGVTdHJlYW1SZXNwb25zZRIQCghhY2NlcHRlZBgBIAEoCBIOCgZjbG9zZWQYAiABKAgSDAoEZnVsbBgDIAEoCBITCgtiYXRjaF9ieXRlcxgEIAEoDSJeChFSZWFkU3RyZWFtUmVxdWVzdBIOCgZzdHJlYW0YASABKAkSEAoIc2VxdWVuY2UYAiABKAQSEAoIcmVjZWl2ZWQYAyABKAQSFQoNb2ZmZXJlZF9ieXRlcxgEIAEoDSKpAQoSUmVhZFN0cmVhbVJlc3BvbnNlEiYKBXBhcnRzGAEgAygLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtUGFydBILCgNlbmQYAiABKAgSKwoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSDAoEaWRsZRgEIAEoCBIVCg13YW50c19yZWNlaXB0GAUgASgIEgwKBGZ1bGwYBiABKAgiJgoTQXdhaXRTdHJlYW1zUmVxdWVzdBIPCgdzdHJlYW1zGAEgAygJIiUKFEF3YWl0U3RyZWFtc1Jlc3BvbnNlEg0KBXJlYWR5GAEgAygJInEKClN0cmVhbVBhcnQSDAoEbm9kZRgBIAEoCRIoCghtZXNzYWdlcxgCIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaBIrCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZSIkChJDbG9zZVN0cmVhbVJlcXVlc3QSDgoGc3RyZWFtGAEgASgJIhUKE0Nsb3NlU3RyZWFtUmVzcG9uc2UiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJiCg5QdWJsaXNoUmVxdWVzdBIrCghtZXNzYWdlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlRvcGljTWVzc2FnZRIRCglwdWJsaXNoZXIYAiABKAkSEAoIc2VxdWVuY2UYAyABKAQiKwoMVG9waWNNZXNzYWdlEg0KBXRvcGljGAEgASgJEgwKBGRhdGEYAiABKAwiEQoPUHVibGlzaFJlc3BvbnNlIjUKEFN1YnNjcmliZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKaGVhcnRiZWF0cxgCIAEoCCIuChFTdWJzY3JpYmVSZXNwb25zZRILCgNnYXAYASABKAgSDAoEZGF0YRgCIAMoDCI2ChBXYXRjaEZlZWRSZXF1ZXN0EiIKA2FkZBgBIAMoCzIVLmhlZGdlcm93LnYxLkZlZWRJdGVtIqkCChFXYXRjaEZlZWRSZXNwb25zZRILCgNpZHMYASADKA0SDgoEZmVlZBgCIAEoCUgAEi4KBm9wZW5lZBgDIAEoCzIcLmhlZGdlcm93LnYxLkZlZWRJdGVtc09wZW5lZEgAEiwKA2xvZxgEIAEoCzIdLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2VIABIyCgZwcmVmaXgYBSABKAsyIC5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlc3BvbnNlSAASLwoFdG9waWMYBiABKAsyHi5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXNwb25zZUgAEisKB2ZhaWx1cmUYByABKAsyGC5oZWRnZXJvdy52MS5GZWVkRmFpbHVyZUgAQgcKBWV2ZW50IhEKD0ZlZWRJdGVtc09wZW5lZCJICgtGZWVkRmFpbHVyZRIPCgdtZXNzYWdlGAEgASgJEigKBmRldGFpbBgCIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIrEBCghGZWVkSXRlbRIKCgJpZBgBIAEoDRIrCgNsb2cYAiABKAsyHC5oZWRnZXJvdy52MS5XYXRjaExvZ1JlcXVlc3RIABIxCgZwcmVmaXgYAyABKAsyHy5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlcXVlc3RIABIuCgV0b3BpYxgEIAEoCzIdLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlcXVlc3RIAEIJCgdyZXF1ZXN0IlUKEUNoYW5nZUZlZWRSZXF1ZXN0EgwKBGZlZWQYASABKAkSIgoDYWRkGAIgAygLMhUuaGVkZ2Vyb3cudjEuRmVlZEl0ZW0SDgoGcmVtb3ZlGAMgAygNIhQKEkNoYW5nZUZlZWRSZXNwb25zZSKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhYKFFN0YXRlUHJlZml4ZXNSZXF1ZXN0IikKFVN0YXRlUHJlZml4ZXNSZXNwb25zZRIQCghwcmVmaXhlcxgBIAMoCSI9ChVBZGRTdGF0ZVByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEhQKDHRyaW1faGlzdG9yeRgCIAEoCCInChZBZGRTdGF0ZVByZWZpeFJlc3BvbnNlEg0KBWFkZGVkGAEgASgIIioKGFJlbW92ZVN0YXRlUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkiGwoZUmVtb3ZlU3RhdGVQcmVmaXhSZXNwb25zZSIUChJBbGFybUNvdW50c1JlcXVlc3QiUwoTQWxhcm1Db3VudHNSZXNwb25zZRIrCghwcmVmaXhlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlByZWZpeEFsYXJtcxIPCgdwYXJ0aWFsGAIgASgIIn8KDFByZWZpeEFsYXJtcxIOCgZwcmVmaXgYASABKAkSDwoHcGVuZGluZxgCIAEoDRIMCgRsYXRlGAMgASgNEg4KBmZhaWxlZBgEIAEoDRIwCgtsYXRlX2NhdXNlcxgFIAMoCzIbLmhlZGdlcm93LnYxLkxhdGVBbGFybUNhdXNlIkkKDkxhdGVBbGFybUNhdXNlEgwKBHRleHQYASABKAkSDQoFY291bnQYAiABKA0SCwoDa2V5GAMgASgJEg0KBWVycm9yGAQgASgJImYKDUFsYXJtc1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEicKBnBoYXNlcxgCIAMoDjIXLmhlZGdlcm93LnYxLkFsYXJtUGhhc2USDQoFYWZ0ZXIYAyABKAkSDQoFbGltaXQYBCABKA0iSAoOQWxhcm1zUmVzcG9uc2USKAoGYWxhcm1zGAEgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1TdGF0dXMSDAoEbmV4dBgCIAEoCSKNAQoLQWxhcm1TdGF0dXMSCwoDa2V5GAEgASgJEiYKBXBoYXNlGAIgASgOMhcuaGVkZ2Vyb3cudjEuQWxhcm1QaGFzZRIoCgR0aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghhdHRlbXB0cxgEIAEoDRINCgVlcnJvchgFIAEoCSIzChJSZXRyeUFsYXJtc1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWFmdGVyGAIgASgJIjQKE1JldHJ5QWxhcm1zUmVzcG9uc2USDwoHcmV0cmllZBgBIAEoDRIMCgRuZXh0GAIgASgJIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMimgIKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAkSMgoJcGF1c2VkX2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEgAiAEBQgwKCl9wYXVzZWRfYXQi2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIkChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkYKFVBhdXNlU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkcKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCL3AwoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBBITCgZoYW5kbGUYDCABKAlIAIgBARIdChBtYXhfcmVjb3JkX2J5dGVzGA0gASgNSAGIAQESGAoLbWVtb3J5X3VzZWQYDiABKARIAogBARIWCglkaXNrX3VzZWQYDyABKARIA4gBAUIJCgdfaGFuZGxlQhMKEV9tYXhfcmVjb3JkX2J5dGVzQg4KDF9tZW1vcnlfdXNlZEIMCgpfZGlza191c2VkIk8KCVNwaWxsVGllchIPCgdyZWNvcmRzGAEgASgEEg0KBWJ5dGVzGAIgASgEEhUKCHNlZ21lbnRzGAMgASgNSACIAQFCCwoJX3NlZ21lbnRzIi4KEFNwaWxsUmVhZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgRmcm9tGAIgASgEIjMKEVNwaWxsUmVhZFJlc3BvbnNlEg0KBWZpcnN0GAEgASgEEg8KB3JlY29yZHMYAiADKAwiIQoRU3BpbGxDbG9zZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIUChJTcGlsbENsb3NlUmVzcG9uc2UiIQoRU3BpbGxTdGF0c1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI+ChJTcGlsbFN0YXRzUmVzcG9uc2USKAoGc3RvcmVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMiSgoQU3BpbGxPcGVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzIjwKEVNwaWxsT3BlblJlc3BvbnNlEicKBXN0b3JlGAEgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMiIQoQU3BpbGxGaW5kUmVxdWVzdBINCgVzdG9yZRgBIAEoCSI8ChFTcGlsbEZpbmRSZXNwb25zZRInCgVzdG9yZRgBIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzImwKElNwaWxsQXBwZW5kUmVxdWVzdBIOCgZoYW5kbGUYASABKAkSDgoGd3JpdGVyGAIgASgEEg0KBWZpcnN0GAMgASgEEicKB3JlY29yZHMYBCABKAsyFi5oZWRnZXJvdy52MS5CeXRlQmF0Y2giJQoTU3BpbGxBcHBlbmRSZXNwb25zZRIOCgZ3cml0ZXIYASABKAQiSQoRU3BpbGxGZXRjaFJlcXVlc3QSDgoGaGFuZGxlGAEgASgJEgwKBGZyb20YAiABKAQSDwoCdG8YAyABKARIAIgBAUIFCgNfdG8iSQoSU3BpbGxGZXRjaFJlc3BvbnNlEicKB3JlY29yZHMYASABKAsyFi5oZWRnZXJvdy52MS5CeXRlQmF0Y2gSCgoCdG8YAiABKAQiIgoQU3BpbGxGcmVlUmVxdWVzdBIOCgZoYW5kbGUYASABKAkiEwoRU3BpbGxGcmVlUmVzcG9uc2UiPAoRQmF0Y2hSZWFkc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJBChJCYXRjaFJlYWRzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hXcml0ZXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hXcml0ZXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaENsYWltc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaENsYWltc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0ImsKC0JhdGNoZWRDYWxsEg4KBm1ldGhvZBgBIAEoCRIPCgdyZXF1ZXN0GAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEwoLdHJhY2VwYXJlbnQYBCABKAkSEgoKdHJhY2VzdGF0ZRgFIAEoCSJ/Cg1CYXRjaGVkUmVzdWx0Eg0KBWluZGV4GAEgASgNEhIKCHJlc3BvbnNlGAIgASgMSAASKgoFZXJyb3IYAyABKAsyGS5oZWRnZXJvdy52MS5CYXRjaGVkRXJyb3JIABIUCgpzZW5kX2Fsb25lGAQgASgISABCCQoHb3V0Y29tZSJZCgxCYXRjaGVkRXJyb3ISDgoGc3RhdHVzGAEgASgNEg8KB21lc3NhZ2UYAiABKAkSKAoGZGV0YWlsGAMgASgLMhguaGVkZ2Vyb3cudjEuRXJyb3JEZXRhaWwihgEKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCRIyCg5zdGF0ZV9oYW5kbGVycxgCIAEoCzIaLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlcnMSHAoPYWxsb3dzX3Vuc2VydmVkGAMgASgISACIAQFCEgoQX2FsbG93c191bnNlcnZlZCI8Cg1TdGF0ZUhhbmRsZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyIq8BCgxTdGF0ZUhhbmRsZXISDgoGcHJlZml4GAEgASgJEhUKDWhhbmRsZXNfYWxhcm0YAiABKAgSGAoQYWxhcm1fdGltZW91dF9tcxgDIAEoDRIUCgd2ZXJzaW9uGAQgASgNSACIAQESIgoVbWF4X2NvbmN1cnJlbnRfYWxhcm1zGAUgASgNSAGIAQFCCgoIX3ZlcnNpb25CGAoWX21heF9jb25jdXJyZW50X2FsYXJtcyLbAgoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNEhcKCnJ1bnNfc3RlcHMYCSABKAhIAIgBARIiChVjaGVja3Nfc3RhdGVfdmVyc2lvbnMYCiABKAhIAYgBARIbCg5yZWxheXNfc3RyZWFtcxgLIAEoCEgCiAEBQg0KC19ydW5zX3N0ZXBzQhgKFl9jaGVja3Nfc3RhdGVfdmVyc2lvbnNCEQoPX3JlbGF5c19zdHJlYW1zItABChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMSMAoNdGFza19mYWlsdXJlcxgGIAEoCzIZLmhlZGdlcm93LnYxLlRhc2tGYWlsdXJlcyJZCgxUYXNrRmFpbHVyZXMSDgoGbGVhZGVyGAEgASgEEg0KBW93bmVyGAIgASgEEgwKBGxvY2sYAyABKAQSHAoUbGVhZGVyX2tlZXBzX2ZhaWxpbmcYBCABKAgiggIKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkSFQoIdW5zZXJ2ZWQYBiABKAlIAIgBAUILCglfdW5zZXJ2ZWQijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIpcCCgxQcm9jZXNzUm9sZXMSDQoFbGVhZHMYASABKAgSDAoEb3ducxgCIAEoCBIUCgxoYW5kbGVzX3NlbmQYAyABKAgSGQoRaGFuZGxlc19icm9hZGNhc3QYBCABKAgSEwoLaGFuZGxlc19rZXkYBSABKAgSHAoPaGFzX2xlYWRlcl90YXNrGAYgASgISACIAQESGwoOaGFuZGxlc19zdHJlYW0YByABKAhIAYgBARIlChhoYW5kbGVzX3N0cmVhbV9icm9hZGNhc3QYCCABKAhIAogBAUISChBfaGFzX2xlYWRlcl90YXNrQhEKD19oYW5kbGVzX3N0cmVhbUIbChlfaGFuZGxlc19zdHJlYW1fYnJvYWRjYXN0IlAKFldhdGNoQXR0YWNobWVudFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghyZWNlaXZlZBgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBCKiAQoXV2F0Y2hBdHRhY2htZW50UmVzcG9uc2USKQoKZGVsaXZlcmllcxgBIAMoCzIVLmhlZGdlcm93LnYxLkRlbGl2ZXJ5EhAKCGNhbmNlbGVkGAIgAygEEioKB21lbWJlcnMYAyADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSEQoJcmVuZXdfbm93GAQgASgIEgsKA2dhcBgFIAEoCCLJAgoIRGVsaXZlcnkSDgoGbnVtYmVyGAEgASgEEicKBGtpbmQYAiABKA4yGS5oZWRnZXJvdy52MS5EZWxpdmVyeUtpbmQSDAoEZGF0YRgDIAEoDBIKCgJpZBgEIAEoCRIPCgdhdHRlbXB0GAUgASgNEgwKBGZyb20YBiABKAkSEgoKdGltZW91dF9tcxgHIAEoDRINCgV0b2tlbhgIIAEoCRILCgNrZXkYCSABKAkSDQoFc2hhcmQYCiABKA0SDwoHY2FsbGVycxgLIAEoCRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJEiQKBHN0ZXAYDiABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSLAoGc3RyZWFtGA8gASgLMhwuaGVkZ2Vyb3cudjEuRGVsaXZlcmVkU3RyZWFtIqEBCg9EZWxpdmVyZWRTdHJlYW0SCgoCaWQYASABKAkSPAoIbWV0YWRhdGEYAiADKAsyKi5oZWRnZXJvdy52MS5EZWxpdmVyZWRTdHJlYW0uTWV0YWRhdGFFbnRyeRITCgtiYXRjaF9ieXRlcxgDIAEoDRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEinQEKCVN0ZXBJbnB1dBIOCgZwcmVmaXgYASABKAkSEgoFc3RhdGUYAiABKAlIAIgBARIQCghpc19hbGFybRgDIAEoCBIuCgphbGFybV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgd0aW1lX21zGAUgASgBSAGIAQFCCAoGX3N0YXRlQgoKCF90aW1lX21zIqQBCgpTdGVwQ2hhbmdlEhIKBXN0YXRlGAEgASgJSACIAQESGAoLYWxhcm1faW5fbXMYAiABKAFIAYgBARIUCgxjYW5jZWxfYWxhcm0YAyABKAgSDgoGZGVsZXRlGAQgASgIEhgKC2FsYXJtX2F0X21zGAUgASgBSAKIAQFCCAoGX3N0YXRlQg4KDF9hbGFybV9pbl9tc0IOCgxfYWxhcm1fYXRfbXMiJwoJUmVqZWN0aW9uEgwKBGNvZGUYASABKAkSDAoEdGV4dBgCIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCK1AQoORGVsaXZlcnlSZXN1bHQSDgoGbnVtYmVyGAEgASgEEg8KBXJlcGx5GAIgASgMSAASEQoHZmFpbHVyZRgDIAEoCUgAEhEKB3JlZnVzZWQYBCABKAhIABIpCglyZWplY3Rpb24YBSABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb24SJwoGY2hhbmdlGAYgASgLMhcuaGVkZ2Vyb3cudjEuU3RlcENoYW5nZUIICgZyZXN1bHQiGgoYRmluaXNoRGVsaXZlcmllc1Jlc3BvbnNlIjUKDURldGFjaFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghyZWNlaXZlZBgCIAEoBCIQCg5EZXRhY2hSZXNwb25zZSJHChRMb29rVXBTaGFyZGVyUmVxdWVzdBILCgNrZXkYASABKAkSDQoFY291bnQYAiABKA0SEwoLZm9yX3JlYWRpbmcYAyABKAgiQwoVTG9va1VwU2hhcmRlclJlc3BvbnNlEioKB21lbWJlcnMYASADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMi5gEKC0Vycm9yRGV0YWlsEgwKBGNvZGUYASABKAkSDgoGbGVhZGVyGAIgASgJEg0KBXRva2VuGAMgASgEEhYKDnJldHJ5X2RlbGF5X21zGAQgASgNEhAKCHJlbGVhc2VkGAUgASgIEhQKB2N1cnJlbnQYBiABKAlIAIgBARImCgRsb3N0GAcgASgLMhguaGVkZ2Vyb3cudjEuTG9zdFJlY29yZHMSCwoDa2V5GAggASgJEikKCXJlamVjdGlvbhgJIAEoCzIWLmhlZGdlcm93LnYxLlJlamVjdGlvbkIKCghfY3VycmVudCInCgtMb3N0UmVjb3JkcxIMCgRmcm9tGAEgASgEEgoKAnRvGAIgASgEKnAKCkFsYXJtUGhhc2USGwoXQUxBUk1fUEhBU0VfVU5TUEVDSUZJRUQQABIXChNBTEFSTV9QSEFTRV9QRU5ESU5HEAESFAoQQUxBUk1fUEhBU0VfTEFURRACEhYKEkFMQVJNX1BIQVNFX0ZBSUxFRBADKnkKDERlbGl2ZXJ5S2luZBIdChlERUxJVkVSWV9LSU5EX1VOU1BFQ0lGSUVEEAASFgoSREVMSVZFUllfS0lORF9TRU5EEAESGwoXREVMSVZFUllfS0lORF9CUk9BRENBU1QQAhIVChFERUxJVkVSWV9LSU5EX0tFWRADMtssCg9IZWRnZXJvd1NlcnZpY2USQQoGU3RhdHVzEhouaGVkZ2Vyb3cudjEuU3RhdHVzUmVxdWVzdBobLmhlZGdlcm93LnYxLlN0YXR1c1Jlc3BvbnNlEjgKA1B1dBIXLmhlZGdlcm93LnYxLlB1dFJlcXVlc3QaGC5oZWRnZXJvdy52MS5QdXRSZXNwb25zZRJHCghUcmFuc2FjdBIcLmhlZGdlcm93LnYxLlRyYW5zYWN0UmVxdWVzdBodLmhlZGdlcm93LnYxLlRyYW5zYWN0UmVzcG9uc2USQQoGRGVsZXRlEhouaGVkZ2Vyb3cudjEuRGVsZXRlUmVxdWVzdBobLmhlZGdlcm93LnYxLkRlbGV0ZVJlc3BvbnNlEj4KBVB1cmdlEhkuaGVkZ2Vyb3cudjEuUHVyZ2VSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuUHVyZ2VSZXNwb25zZRI4CgNHZXQSFy5oZWRnZXJvdy52MS5HZXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuR2V0UmVzcG9uc2USOwoES2V5cxIYLmhlZGdlcm93LnYxLktleXNSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuS2V5c1Jlc3BvbnNlEjsKBExpc3QSGC5oZWRnZXJvdy52MS5MaXN0UmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpc3RSZXNwb25zZRI7CgRTZW5kEhguaGVkZ2Vyb3cudjEuU2VuZFJlcXVlc3QaGS5oZWRnZXJvdy52MS5TZW5kUmVzcG9uc2USPgoFT3duZXISGS5oZWRnZXJvdy52MS5Pd25lclJlcXVlc3QaGi5oZWRnZXJvdy52MS5Pd25lclJlc3BvbnNlElAKC1NlbmRUb093bmVyEh8uaGVkZ2Vyb3cudjEuU2VuZFRvT3duZXJSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuU2VuZFRvT3duZXJSZXNwb25zZRJMCglCcm9hZGNhc3QSHS5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVzcG9uc2UwARJdCg5TdHJlYW1Ub0xlYWRlchIiLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyUmVxdWVzdBojLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyUmVzcG9uc2UoATABEmAKD1N0cmVhbUJyb2FkY2FzdBIjLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QaJC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXNwb25zZSgBMAESTQoKT3BlblN0cmVhbRIeLmhlZGdlcm93LnYxLk9wZW5TdHJlYW1SZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuT3BlblN0cmVhbVJlc3BvbnNlElAKC1dyaXRlU3RyZWFtEh8uaGVkZ2Vyb3cudjEuV3JpdGVTdHJlYW1SZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV3JpdGVTdHJlYW1SZXNwb25zZRJNCgpSZWFkU3RyZWFtEh4uaGVkZ2Vyb3cudjEuUmVhZFN0cmVhbVJlcXVlc3QaHy5oZWRnZXJvdy52MS5SZWFkU3RyZWFtUmVzcG9uc2USUwoMQXdhaXRTdHJlYW1zEiAuaGVkZ2Vyb3cudjEuQXdhaXRTdHJlYW1zUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0U3RyZWFtc1Jlc3BvbnNlElAKC0Nsb3NlU3RyZWFtEh8uaGVkZ2Vyb3cudjEuQ2xvc2VTdHJlYW1SZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQ2xvc2VTdHJlYW1SZXNwb25zZRJVCgxXYXRjaE1lbWJlcnMSIC5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVzcG9uc2UwARJJCghXYXRjaExvZxIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdBodLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2UwARJSCgtXYXRjaFByZWZpeBIfLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVxdWVzdBogLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVzcG9uc2UwARJECgdQdWJsaXNoEhsuaGVkZ2Vyb3cudjEuUHVibGlzaFJlcXVlc3QaHC5oZWRnZXJvdy52MS5QdWJsaXNoUmVzcG9uc2USTAoJU3Vic2NyaWJlEh0uaGVkZ2Vyb3cudjEuU3Vic2NyaWJlUmVxdWVzdBoeLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlc3BvbnNlMAESTAoJV2F0Y2hGZWVkEh0uaGVkZ2Vyb3cudjEuV2F0Y2hGZWVkUmVxdWVzdBoeLmhlZGdlcm93LnYxLldhdGNoRmVlZFJlc3BvbnNlMAESTQoKQ2hhbmdlRmVlZBIeLmhlZGdlcm93LnYxLkNoYW5nZUZlZWRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2hhbmdlRmVlZFJlc3BvbnNlEkkKCEhvbGRMb2NrEhwuaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXNwb25zZTABElgKDUhvbGRTZW1hcGhvcmUSIS5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVxdWVzdBoiLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXNwb25zZTABEkcKCEtlZXBIb2xkEhwuaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXNwb25zZRJQCgtBY3F1aXJlTG9jaxIfLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVzcG9uc2USUAoLUmVsZWFzZUxvY2sSHy5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1Jlc3BvbnNlEl8KEEFjcXVpcmVTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRJfChBSZWxlYXNlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USTQoKQ2FuY2VsV2FpdBIeLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJNCgpSZXZva2VMb2NrEh4uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVzcG9uc2USUwoMUmV2b2tlUGVybWl0EiAuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVxdWVzdBohLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlc3BvbnNlEkcKCFN0ZXBEb3duEhwuaGVkZ2Vyb3cudjEuU3RlcERvd25SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuU3RlcERvd25SZXNwb25zZRJBCgZTaGFyZHMSGi5oZWRnZXJvdy52MS5TaGFyZHNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU2hhcmRzUmVzcG9uc2USVgoNU3RhdGVQcmVmaXhlcxIhLmhlZGdlcm93LnYxLlN0YXRlUHJlZml4ZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuU3RhdGVQcmVmaXhlc1Jlc3BvbnNlElkKDkFkZFN0YXRlUHJlZml4EiIuaGVkZ2Vyb3cudjEuQWRkU3RhdGVQcmVmaXhSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuQWRkU3RhdGVQcmVmaXhSZXNwb25zZRJiChFSZW1vdmVTdGF0ZVByZWZpeBIlLmhlZGdlcm93LnYxLlJlbW92ZVN0YXRlUHJlZml4UmVxdWVzdBomLmhlZGdlcm93LnYxLlJlbW92ZVN0YXRlUHJlZml4UmVzcG9uc2USUAoLQWxhcm1Db3VudHMSHy5oZWRnZXJvdy52MS5BbGFybUNvdW50c1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BbGFybUNvdW50c1Jlc3BvbnNlEkEKBkFsYXJtcxIaLmhlZGdlcm93LnYxLkFsYXJtc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5BbGFybXNSZXNwb25zZRJQCgtSZXRyeUFsYXJtcxIfLmhlZGdlcm93LnYxLlJldHJ5QWxhcm1zUmVxdWVzdBogLmhlZGdlcm93LnYxLlJldHJ5QWxhcm1zUmVzcG9uc2USSgoJU2NoZWR1bGVzEh0uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNjaGVkdWxlc1Jlc3BvbnNlElMKDFNjaGVkdWxlUnVucxIgLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXNwb25zZRJQCgtSdW5TY2hlZHVsZRIfLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVxdWVzdBogLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVzcG9uc2USVgoNUGF1c2VTY2hlZHVsZRIhLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlc3BvbnNlElkKDlJlc3VtZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXNwb25zZRJZCg5EZWxldGVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2USTQoKQWNxdWlyZVJ1bhIeLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlc3BvbnNlEkcKCFJlbmV3UnVuEhwuaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXNwb25zZRJKCglGaW5pc2hSdW4SHS5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVzcG9uc2USTwoKU3BpbGxXcml0ZRIeLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlc3BvbnNlKAESTAoJU3BpbGxSZWFkEh0uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlc3BvbnNlMAESTQoKU3BpbGxDbG9zZRIeLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlc3BvbnNlEk0KClNwaWxsU3RhdHMSHi5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXNwb25zZRJKCglTcGlsbE9wZW4SHS5oZWRnZXJvdy52MS5TcGlsbE9wZW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxPcGVuUmVzcG9uc2USSgoJU3BpbGxGaW5kEh0uaGVkZ2Vyb3cudjEuU3BpbGxGaW5kUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsRmluZFJlc3BvbnNlElAKC1NwaWxsQXBwZW5kEh8uaGVkZ2Vyb3cudjEuU3BpbGxBcHBlbmRSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuU3BpbGxBcHBlbmRSZXNwb25zZRJNCgpTcGlsbEZldGNoEh4uaGVkZ2Vyb3cudjEuU3BpbGxGZXRjaFJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbEZldGNoUmVzcG9uc2USSgoJU3BpbGxGcmVlEh0uaGVkZ2Vyb3cudjEuU3BpbGxGcmVlUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsRnJlZVJlc3BvbnNlEk8KCkJhdGNoUmVhZHMSHi5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVxdWVzdBofLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXNwb25zZTABElIKC0JhdGNoV3JpdGVzEh8uaGVkZ2Vyb3cudjEuQmF0Y2hXcml0ZXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQmF0Y2hXcml0ZXNSZXNwb25zZTABElIKC0JhdGNoQ2xhaW1zEh8uaGVkZ2Vyb3cudjEuQmF0Y2hDbGFpbXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQmF0Y2hDbGFpbXNSZXNwb25zZTABEkEKBkF0dGFjaBIaLmhlZGdlcm93LnYxLkF0dGFjaFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BdHRhY2hSZXNwb25zZRJcCg9SZW5ld0F0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVzcG9uc2USXgoPV2F0Y2hBdHRhY2htZW50EiMuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVxdWVzdBokLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlc3BvbnNlMAESXwoQRmluaXNoRGVsaXZlcmllcxIkLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1Jlc3BvbnNlEkEKBkRldGFjaBIaLmhlZGdlcm93LnYxLkRldGFjaFJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZXRhY2hSZXNwb25zZRJWCg1Mb29rVXBTaGFyZGVyEiEuaGVkZ2Vyb3cudjEuTG9va1VwU2hhcmRlclJlcXVlc3QaIi5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVzcG9uc2ViBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 var StatusRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 0);
 var StatusResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 1);
 var HandlerGapSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 2);
@@ -1027,144 +1317,146 @@ var WriteStreamRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedg
 var WriteStreamResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 55);
 var ReadStreamRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 56);
 var ReadStreamResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 57);
-var StreamPartSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 58);
-var CloseStreamRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 59);
-var CloseStreamResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 60);
-var WatchLogRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 61);
-var WatchLogResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 62);
-var WatchPrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 63);
-var WatchPrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 64);
-var PublishRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 65);
-var TopicMessageSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 66);
-var PublishResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 67);
-var SubscribeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 68);
-var SubscribeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 69);
-var WatchFeedRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 70);
-var WatchFeedResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 71);
-var FeedItemsOpenedSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 72);
-var FeedFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 73);
-var FeedItemSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 74);
-var ChangeFeedRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 75);
-var ChangeFeedResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 76);
-var HoldLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 77);
-var HoldLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 78);
-var HoldSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 79);
-var HoldSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 80);
-var KeepHoldRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 81);
-var KeepHoldResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 82);
-var AcquireLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 83);
-var AcquireLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 84);
-var ReleaseLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 85);
-var ReleaseLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 86);
-var AcquireSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 87);
-var AcquireSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 88);
-var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 89);
-var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 90);
-var CancelWaitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
-var CancelWaitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
-var ClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
-var ClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
-var ClaimStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
-var ClaimantSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
-var RevokeLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
-var RevokeLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
-var RevokePermitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
-var RevokePermitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
-var StepDownRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
-var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
-var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
-var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
-var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
-var StatePrefixesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
-var StatePrefixesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
-var AddStatePrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
-var AddStatePrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
-var RemoveStatePrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
-var RemoveStatePrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
-var AlarmCountsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
-var AlarmCountsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
-var PrefixAlarmsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
-var LateAlarmCauseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
-var AlarmsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
-var AlarmsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
-var AlarmStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
-var RetryAlarmsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
-var RetryAlarmsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
-var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
-var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
-var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
-var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
-var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
-var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
-var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
-var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
-var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
-var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
-var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
-var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
-var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
-var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
-var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
-var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
-var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
-var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
-var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
-var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 140);
-var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 141);
-var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 142);
-var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 143);
-var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 144);
-var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 145);
-var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 146);
-var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 147);
-var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 148);
-var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 149);
-var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 150);
-var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 151);
-var SpillOpenRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 152);
-var SpillOpenResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 153);
-var SpillFindRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 154);
-var SpillFindResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 155);
-var SpillAppendRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 156);
-var SpillAppendResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 157);
-var SpillFetchRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 158);
-var SpillFetchResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 159);
-var SpillFreeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 160);
-var SpillFreeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 161);
-var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 162);
-var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 163);
-var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 164);
-var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 165);
-var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 166);
-var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 167);
-var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 168);
-var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 169);
-var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 170);
-var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 171);
-var StateHandlersSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 172);
-var StateHandlerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 173);
-var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 174);
-var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 175);
-var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 176);
-var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 177);
-var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 178);
-var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 179);
-var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 180);
-var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 181);
-var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 182);
-var DeliveredStreamSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 183);
-var StepInputSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 184);
-var StepChangeSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 185);
-var RejectionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 186);
-var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 187);
-var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 188);
-var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 189);
-var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 190);
-var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 191);
-var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 192);
-var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 193);
-var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 194);
-var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 195);
+var AwaitStreamsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 58);
+var AwaitStreamsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 59);
+var StreamPartSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 60);
+var CloseStreamRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 61);
+var CloseStreamResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 62);
+var WatchLogRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 63);
+var WatchLogResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 64);
+var WatchPrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 65);
+var WatchPrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 66);
+var PublishRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 67);
+var TopicMessageSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 68);
+var PublishResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 69);
+var SubscribeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 70);
+var SubscribeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 71);
+var WatchFeedRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 72);
+var WatchFeedResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 73);
+var FeedItemsOpenedSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 74);
+var FeedFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 75);
+var FeedItemSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 76);
+var ChangeFeedRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 77);
+var ChangeFeedResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 78);
+var HoldLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 79);
+var HoldLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 80);
+var HoldSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 81);
+var HoldSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 82);
+var KeepHoldRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 83);
+var KeepHoldResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 84);
+var AcquireLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 85);
+var AcquireLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 86);
+var ReleaseLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 87);
+var ReleaseLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 88);
+var AcquireSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 89);
+var AcquireSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 90);
+var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
+var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
+var CancelWaitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
+var CancelWaitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
+var ClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
+var ClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
+var ClaimStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
+var ClaimantSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
+var RevokeLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
+var RevokeLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
+var RevokePermitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
+var RevokePermitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
+var StepDownRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
+var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
+var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
+var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
+var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
+var StatePrefixesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
+var StatePrefixesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
+var AddStatePrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
+var AddStatePrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
+var RemoveStatePrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
+var RemoveStatePrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
+var AlarmCountsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
+var AlarmCountsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
+var PrefixAlarmsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
+var LateAlarmCauseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
+var AlarmsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
+var AlarmsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
+var AlarmStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
+var RetryAlarmsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
+var RetryAlarmsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
+var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
+var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
+var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
+var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
+var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
+var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
+var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
+var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
+var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
+var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
+var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
+var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
+var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
+var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
+var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
+var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
+var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
+var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 140);
+var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 141);
+var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 142);
+var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 143);
+var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 144);
+var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 145);
+var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 146);
+var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 147);
+var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 148);
+var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 149);
+var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 150);
+var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 151);
+var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 152);
+var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 153);
+var SpillOpenRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 154);
+var SpillOpenResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 155);
+var SpillFindRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 156);
+var SpillFindResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 157);
+var SpillAppendRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 158);
+var SpillAppendResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 159);
+var SpillFetchRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 160);
+var SpillFetchResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 161);
+var SpillFreeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 162);
+var SpillFreeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 163);
+var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 164);
+var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 165);
+var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 166);
+var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 167);
+var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 168);
+var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 169);
+var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 170);
+var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 171);
+var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 172);
+var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 173);
+var StateHandlersSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 174);
+var StateHandlerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 175);
+var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 176);
+var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 177);
+var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 178);
+var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 179);
+var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 180);
+var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 181);
+var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 182);
+var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 183);
+var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 184);
+var DeliveredStreamSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 185);
+var StepInputSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 186);
+var StepChangeSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 187);
+var RejectionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 188);
+var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 189);
+var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 190);
+var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 191);
+var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 192);
+var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 193);
+var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 194);
+var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 195);
+var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 196);
+var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 197);
 var AlarmPhase;
 ((AlarmPhase) => {
   AlarmPhase[AlarmPhase["UNSPECIFIED"] = 0] = "UNSPECIFIED";
@@ -1242,23 +1534,48 @@ var MAX_FIELDS = 100;
 class FieldWarnings {
   prefix;
   logger;
-  #warned = new Set;
+  #warned = {
+    state: new Set,
+    replaced: new Set,
+    call: new Set
+  };
   constructor(prefix, logger) {
     this.prefix = prefix;
     this.logger = logger;
   }
   warnOfUnknownField(key, field) {
+    if (!this.#isFirst("state", field))
+      return;
     const fix = "add it there, or after a rename or removal declare a version and migrate";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
   }
   warnOfLostProperty(key, field) {
+    if (!this.#isFirst("state", field))
+      return;
     const problem = "a step has given an array a named property, which is not stored";
     this.#warn(key, field, `${problem}: use an object for this field`);
   }
-  #warn(key, field, message) {
-    if (this.#warned.has(field) || this.#warned.size >= MAX_FIELDS)
+  warnOfReplacedField(key, path) {
+    if (!this.#isFirst("replaced", pathText(path.slice(-1))))
       return;
-    this.#warned.add(field);
+    const problem = "a step has replaced an object, and lost a field that newer code may need";
+    const fix = "change the object in place, or give the field as undefined to remove it";
+    this.#warn(key, pathText(path), `${problem}: ${fix}`);
+  }
+  warnOfDroppedField(key, whole, path) {
+    if (!this.#isFirst("call", `${whole} ${pathText([placeOf(path)])}`))
+      return;
+    const fix = "add the field to the schema, or correct its name";
+    this.#warn(key, pathText(path), `${whole} has a field that its schema drops: ${fix}`);
+  }
+  #isFirst(kind, field) {
+    const warned = this.#warned[kind];
+    if (warned.has(field) || warned.size >= MAX_FIELDS)
+      return false;
+    warned.add(field);
+    return true;
+  }
+  #warn(key, field, message) {
     this.logger.warn(message, { prefix: this.prefix, key, field });
   }
 }
@@ -1360,9 +1677,10 @@ class KeyStateRunner {
     const keyState = this.#byPrefix.get(prefix);
     if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
       throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
-    const { handlers, json, warnings } = keyState;
+    const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
+    const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
     const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node());
@@ -1371,11 +1689,12 @@ class KeyStateRunner {
       if (data === null)
         await handlers.onAlarm?.(state, step);
       else
-        returned = await handlers.onMessage(state, data, step);
+        returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
-      if (data !== null || !isRejected(cause))
-        throw cause;
-      throw new HedgerowError("handler_failed", cause.message, { cause });
+      const rejection = rejectionIn(cause);
+      if (data !== null || rejection === null)
+        throw rejection ?? cause;
+      throw new HedgerowError("handler_failed", rejection.message, { cause });
     } finally {
       calls.end();
     }
@@ -1383,8 +1702,12 @@ class KeyStateRunner {
     const { change } = calls;
     if (change.delete)
       return { reply, delete: true };
-    const needsState = stored === null && change.alarmInMs !== undefined;
-    const changed = json.encodeChanged(context.key, state, needsState ? null : before, warnings);
+    let changed = json.encodeChanged(context.key, state, before, warnings);
+    if (changed !== undefined) {
+      for (const path of objects?.lostFields() ?? [])
+        warnings.warnOfReplacedField(context.key, path);
+    } else if (stored === null ? change.alarmInMs !== undefined : json.mayDecodeDifferently(context.key, stored, before))
+      changed = json.encodeChanged(context.key, state, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
 }
@@ -2465,11 +2788,13 @@ async function* storedStates({ cluster, clock, key }, signal) {
 }
 
 // src/portable/actor-handle.ts
-function actorHandle(cluster, clock, declaration, id) {
+var callerWarnings = new WeakMap;
+function actorHandle(cluster, { clock, logger }, declaration, id) {
   const actor = checkedActor("actor", declaration);
   const key = actorKey("actor", actor, id);
-  const decode = (stored) => actor.json.decode(key, stored, undefined, "this process's actor");
-  const callsWith = (options) => actorCalls(actor, key, (message) => cluster.sendToOwner(key, message, options));
+  const warnings = warningsOf(logger, actor);
+  const decode = (stored) => actor.json.decode(key, stored, warnings, "this process's actor");
+  const callsWith = (options) => actorCalls(actor, { key, warnings }, (message) => cluster.sendToOwner(key, message, options));
   const own = {
     key,
     with(options) {
@@ -2487,29 +2812,38 @@ function actorHandle(cluster, clock, declaration, id) {
   };
   return Object.assign(callsWith(), own);
 }
+function warningsOf(logger, { prefix }) {
+  const byPrefix = callerWarnings.get(logger) ?? new Map;
+  const warnings = byPrefix.get(prefix) ?? new FieldWarnings(prefix, logger);
+  callerWarnings.set(logger, byPrefix.set(prefix, warnings));
+  return warnings;
+}
 function actorKey(what, { prefix }, id) {
   if (typeof id !== "string" || id === "")
     throw usageError(`${what}: the id is ${id === "" ? "empty" : kindOf(id)}: give a string`);
   checkKey(prefix + id);
   return prefix + id;
 }
-function actorCalls({ methodNames }, key, send) {
+function actorCalls({ results }, site, send) {
   const calls = {};
-  for (const method of methodNames)
-    calls[method] = (...args) => call(key, method, args, send);
+  for (const [method, checker] of results) {
+    calls[method] = async (...args) => {
+      const fail = (problem) => replyError(site.key, method, problem);
+      const result = decodeReply(await call(site.key, method, args, send), fail);
+      return checker === undefined ? result : await checker.check(result, fail, site);
+    };
+  }
   return calls;
 }
 async function call(key, method, args, send) {
   while (args.length > 0 && args.at(-1) === undefined)
     args.pop();
   const encoded = args.map((value, index) => faithfulJson(value, (problem) => usageError(`${method}: argument ${index + 1} ${problem}`)));
-  let reply;
   try {
-    reply = await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
+    return await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
   } catch (error) {
     throw callerError(key, error);
   }
-  return decodeReply(key, method, textOf(reply) || "null");
 }
 function callerError(key, error) {
   const rejection = HedgerowError.is(error, "rejected") ? error.rejection : undefined;
@@ -2518,11 +2852,12 @@ function callerError(key, error) {
   const code = rejection.code === INVALID_CALL ? "invalid_argument" : "no_handler";
   return new HedgerowError(code, `the actor ${JSON.stringify(key)}: ${rejection.text}`);
 }
-function decodeReply(key, method, text) {
-  const fail = (problem) => {
-    const step = `the step of ${JSON.stringify(key)} was stored`;
-    return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
-  };
+function replyError(key, method, problem) {
+  const step = `the step of ${JSON.stringify(key)} was stored`;
+  return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
+}
+function decodeReply(reply, fail) {
+  const text = textOf(reply) || "null";
   let result;
   try {
     result = JSON.parse(text);
@@ -3122,7 +3457,7 @@ import {
 
 // src/gen/hedgerow/v1/peer_pb.ts
 import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
-var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Io0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkivgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQFCCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciK+AQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJEh0KEGFjY2VwdF93aXRoaW5fbXMYAyABKA1IAIgBARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCEwoRX2FjY2VwdF93aXRoaW5fbXMy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Ir0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIEhgKEG1pc3NpbmdfcHJlZml4ZXMYByADKAkSFAoMbGFja3Nfc2hhcmRzGAggASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAki5QEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQESDgoGc3RyaWN0GAggASgIEhUKDW5lZWRlZF9jcmVkaXQYCSABKA1CCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciK+AQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJEh0KEGFjY2VwdF93aXRoaW5fbXMYAyABKA1IAIgBARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCEwoRX2FjY2VwdF93aXRoaW5fbXMy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
 
 // src/rpc/leader-hint.ts
@@ -3145,11 +3480,16 @@ var MEANINGS = {
   413: ["too_large", "raise its limit for request bodies, as client_max_body_size of nginx"],
   429: ["overloaded", "raise its rate limit, or try again later"],
   502: ["outcome_unknown", "check that the nodes behind it run"],
-  503: ["unavailable", "check that the nodes behind it run"],
+  503: ["outcome_unknown", "check that the nodes behind it run"],
   504: ["outcome_unknown", "raise its time-out, and check that the nodes behind it run"]
 };
-var MAYBE_SENT = /disconnect\/reset before headers/;
-var NOT_SENT = /connection (failure|timeout)|overflow|refused/;
+var NEVER_FORWARDED = [
+  /headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow|(local|remote) refused)/,
+  /^no healthy upstream/,
+  /No server is available to handle this request/,
+  /503 Service Temporarily Unavailable<\/h1><\/center>\s*<hr><center>nginx/,
+  /^the node is starting/
+];
 var NEVER_MS = 2 ** 32 - 1;
 function isProxyStatus(status) {
   return status in MEANINGS;
@@ -3159,14 +3499,15 @@ function proxyError(status, headers, body, url, cause) {
   const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";
   const where = url === null ? server : `${server} at ${shownUrl(url)}`;
   const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
-  if (status === 503 && mayHaveArrived(body))
-    return new HedgerowError("outcome_unknown", message, { cause });
+  const isNotDone = status === 503 && wasNeverForwarded(headers, body);
   const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
-  return new HedgerowError(code, message, { retryDelayMs, cause });
+  return new HedgerowError(isNotDone ? "unavailable" : code, message, { retryDelayMs, cause });
 }
-function mayHaveArrived(body) {
+function wasNeverForwarded(headers, body) {
+  if (body.length === 0)
+    return headers.get("server") === "Caddy";
   const text = new TextDecoder().decode(body.subarray(0, 1000));
-  return MAYBE_SENT.test(text) && !NOT_SENT.test(text);
+  return NEVER_FORWARDED.some((page) => page.test(text));
 }
 function retryAfterMs(status, headers) {
   const seconds = /^\d{1,6}$/.exec(headers.get("retry-after") ?? "")?.[0];
@@ -3190,7 +3531,7 @@ var FOREIGN_CODES = {
   [Code2.OutOfRange]: "invalid_argument",
   [Code2.Unimplemented]: "not_supported",
   [Code2.Internal]: "internal",
-  [Code2.Unavailable]: "unavailable",
+  [Code2.Unavailable]: "outcome_unknown",
   [Code2.DataLoss]: "internal",
   [Code2.Unauthenticated]: "unauthenticated"
 };
@@ -3555,7 +3896,14 @@ function failureOf(thrown) {
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
   return new HedgerowError("outcome_unknown", message, { cause: error });
 }
+function isBareTimeout(error) {
+  return HedgerowError.is(error, "timeout") && /not done within \d+ ms$/.test(error.message);
+}
 function withFix(error) {
+  if (isBareTimeout(error)) {
+    const message = `${messageOf(error)}: check that the node runs, or raise timeoutMs`;
+    return new HedgerowError("timeout", message, { cause: error });
+  }
   if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
     return error;
   const { code, message, cause } = error;
@@ -4060,15 +4408,22 @@ function lockCalls(lock) {
 }
 function permitCalls(permit, releases) {
   const { name } = permit;
+  let hasAsked = false;
   return {
     async acquire(client, request, call) {
       if (permit.owner !== "" && await releases.isOldestRelease(client, call))
         throw new HedgerowError("not_supported", "the node does not know holds");
+      hasAsked = true;
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
     },
     renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
     release: (client, { id, hold }, call) => client.releaseSemaphore({ name, owner: id, hold }, call),
+    async releaseUnknown(client, hold, call) {
+      const { owner } = permit;
+      if (hasAsked && owner !== "")
+        await client.releaseSemaphore({ name, owner, hold }, call);
+    },
     async* open(client, request, call) {
       for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
         yield { id: owner, lease };
@@ -4430,6 +4785,7 @@ var IDEMPOTENCY = {
   spillAppend: "read",
   writeStream: "read",
   readStream: "read",
+  awaitStreams: "read",
   spillFree: "read",
   openStream: "read",
   closeStream: "read",
@@ -4649,6 +5005,7 @@ class GrantWait {
   #contact;
   #mayBeOwnPermit;
   #previousError = null;
+  #holdOfTry;
   constructor(clients, calls, options, since) {
     this.clients = clients;
     this.calls = calls;
@@ -4659,6 +5016,7 @@ class GrantWait {
     this.#contactDeadline = this.#clock.now() + connectTimeoutMs;
     this.#contact = connectTimeoutMs === Infinity ? "established" : "none";
     this.#mayBeOwnPermit = waitsForOwner;
+    this.#holdOfTry = options.waitMs === 0 ? clients.runtime.random.id() : null;
   }
   async granted() {
     for (;; ) {
@@ -4669,7 +5027,7 @@ class GrantWait {
         return await this.#send(call);
       } catch (error) {
         if (!(error instanceof HedgerowError) || !this.#mayContinue(call, error))
-          throw this.#finalError(call, error);
+          throw this.#abandonTryAfter(this.#finalError(call, error));
         this.#previousError = error;
         if (error.code !== "not_acquired")
           await this.#pauseAfter(error);
@@ -4680,6 +5038,7 @@ class GrantWait {
     const { clients, calls } = this;
     const { waitedMs = 0, signal, onUnreleased } = this.options;
     const wait = {
+      hold: this.#holdOfTry ?? clients.runtime.random.id(),
       waitMs: call.waitMs,
       waitedMs: waitedMs + this.#clock.now() - this.since,
       signal
@@ -4723,6 +5082,14 @@ class GrantWait {
       return errorAfterUnknownOutcome(error, undefined);
     return wasTooShort && HedgerowError.is(previous, "already_held") ? previous : error;
   }
+  #abandonTryAfter(error) {
+    const hold = this.#holdOfTry;
+    if (hold === null || !HedgerowError.is(error, "timeout", "outcome_unknown", "stopped"))
+      return error;
+    const call = { timeoutMs: CANCELED_OPEN_MS };
+    this.calls.releaseUnknown?.(this.clients.holding, hold, call).catch(() => {});
+    return error;
+  }
   #pauseAfter(error) {
     const jitteredMs = backoffMs(this.clients.runtime.random, 0, PAUSE_MS4, PAUSE_MS4);
     const pauseMs = Math.min(this.#leftMs(), Math.max(jitteredMs, error.retryDelayMs ?? 0));
@@ -4747,10 +5114,14 @@ function isTemporary(error) {
     return false;
   return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "read");
 }
-async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }, onUnreleased) {
+async function grantByCall({ runtime, acquiring, holding }, calls, {
+  hold,
+  waitMs,
+  waitedMs,
+  signal
+}, onUnreleased) {
   let __stack = [];
   try {
-    const hold = runtime.random.id();
     const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs), waitId: hold };
     const sentAt = runtime.clock.now();
     const timeoutMs = waitMs + RESPONSE_MS;
@@ -5985,6 +6356,7 @@ var MIN_RETRY_MS = 50;
 var RETRIES_WITHOUT_DEADLINE = 20;
 var RECOVERED_MS = 5000;
 var LOCATE_TIMEOUT_MS = 1000;
+var STREAM_POLLS = [ReadStreamRequestSchema, WriteStreamRequestSchema, AwaitStreamsRequestSchema];
 
 class Retrier {
   options;
@@ -6106,7 +6478,7 @@ function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
-  if (isMessage2(request, ReadStreamRequestSchema) || isMessage2(request, WriteStreamRequestSchema))
+  if (STREAM_POLLS.some((schema) => isMessage2(request, schema)))
     return STREAM_WAIT_MS;
   const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
   return isClaim && request.wait !== undefined ? durationMs5(request.wait) : 0;
@@ -6685,8 +7057,10 @@ async function* resumedStream(calls, clock, watch, options) {
         refusals = 0;
         yield response;
         const failure = failureIn?.(response);
-        if (failure)
-          throw failure;
+        if (!failure)
+          continue;
+        stream.avoidFeed?.();
+        throw failure;
       }
       url = opened.url;
     } catch (thrown) {
@@ -7949,6 +8323,85 @@ function isReadable(input) {
   return ["on", "destroy", "pipe"].every((name) => typeof Reflect.get(input, name) === "function");
 }
 
+// src/portable/late-message.ts
+function warnOfLateMessage(logger, what) {
+  const problem = "a message was dropped, since its source yielded it after the stream had ended";
+  logger.warn(`${what}: ${problem}: give each stream a source of its own, such as a list`);
+}
+
+// src/client/streams/idle-streams.ts
+var MAX_GROUP_STREAMS = 100;
+var FALLBACK_MS = 1e4;
+var byClient = new WeakMap;
+
+class IdleStreams {
+  calls;
+  #groups = new Set;
+  #members = new Map;
+  #fallbackUntil = -Infinity;
+  constructor(calls) {
+    this.calls = calls;
+  }
+  static of(calls) {
+    const idle = byClient.get(calls) ?? new IdleStreams(calls);
+    byClient.set(calls, idle);
+    return idle;
+  }
+  async wait(id, signal) {
+    if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil)
+      return 0;
+    const member = this.#members.get(id) ?? this.#join(id);
+    if (!member.isAwaited)
+      return 0;
+    const unfollow = onAbort(signal, () => this.leave(id));
+    return await member.left.promise.finally(unfollow);
+  }
+  leave(id, spentMs = 0) {
+    const member = this.#members.get(id);
+    if (member === undefined)
+      return;
+    const { group, left } = member;
+    this.#members.delete(id);
+    group.members.delete(id);
+    left.resolve(spentMs);
+    if (group.members.size > 0)
+      return;
+    this.#groups.delete(group);
+    group.emptied.abort();
+  }
+  #join(id) {
+    const node = id.slice(id.indexOf("@") + 1);
+    const open = [...this.#groups].find((group) => group.node === node && group.members.size < MAX_GROUP_STREAMS);
+    const group = open ?? { node, members: new Map, emptied: new AbortController };
+    const member = { group, isAwaited: false, left: promiseWithResolvers() };
+    this.#groups.add(group);
+    this.#members.set(id, member);
+    group.members.set(id, member);
+    if (open === undefined)
+      this.#poll(group);
+    return member;
+  }
+  async #poll({ members, emptied: { signal } }) {
+    const { clock } = this.calls;
+    while (!signal.aborted) {
+      const since = clock.now();
+      for (const member of members.values())
+        member.isAwaited = true;
+      try {
+        const streams = [...members.keys()];
+        const { ready } = await this.calls.call("awaitStreams", { streams }, { signal });
+        for (const id of ready)
+          this.leave(id);
+      } catch {
+        if (!signal.aborted)
+          this.#fallbackUntil = clock.now() + FALLBACK_MS;
+        for (const id of [...members.keys()])
+          this.leave(id, clock.now() - since);
+      }
+    }
+  }
+}
+
 // src/concurrency/condition-variable.ts
 class ConditionVariable {
   clock;
@@ -7979,6 +8432,7 @@ class OutgoingMessages {
   options;
   #changed;
   #filling = new BatchBuilder;
+  #batchBytes;
   #sequence = 0n;
   #isWriting = false;
   #isEndDue = false;
@@ -7987,6 +8441,7 @@ class OutgoingMessages {
   constructor(options) {
     this.options = options;
     this.#changed = new ConditionVariable(options.access.calls.clock);
+    this.#batchBytes = options.batchBytes;
   }
   async sendAll(input) {
     const pacer = new ItemPacer(this.options.access.calls.clock);
@@ -8005,6 +8460,8 @@ class OutgoingMessages {
           leaving ??= Promise.resolve();
           return;
         }
+        if (this.#isStopped)
+          this.options.onLateMessage();
         const pending = this.#tryAdd(value) ? pacer.pass() : this.#addLater(value);
         if (pending !== undefined)
           await pending;
@@ -8032,7 +8489,8 @@ class OutgoingMessages {
     if (this.#isStopped)
       return true;
     const bytes = itemBytesOf(this.options.what, message, this.options.maxMessageBytes);
-    if (!this.#filling.fits(bytes.length))
+    const isAdvisedFull = this.#batchBytes > 0 && this.#filling.length > 0 && this.#filling.bytes + bytes.length > this.#batchBytes;
+    if (isAdvisedFull || !this.#filling.fits(bytes.length))
       return false;
     this.#filling.add(bytes);
     this.#startWriting();
@@ -8067,15 +8525,28 @@ class OutgoingMessages {
   async #write(batch) {
     const { calls, id: stream, signal } = this.options.access;
     const end = this.#isEndDue;
-    const request = { stream, sequence: ++this.#sequence, messages: batch.toWire(), end };
+    const messages = batch.toWire();
+    const request = { stream, sequence: ++this.#sequence, messages, end, offers: true };
     this.#isEndDue = false;
     for (;; ) {
-      const { accepted, closed } = await calls.call("writeStream", request, { signal });
+      const { accepted, closed, full, batchBytes } = await calls.call("writeStream", request, {
+        signal
+      });
       if (closed)
         this.stop();
+      if (accepted)
+        this.#batchBytes = batchBytes;
       if (accepted || closed)
         return;
+      if (full)
+        await this.#offer(new BatchItems(messages).at(0).length);
     }
+  }
+  async #offer(bytes) {
+    const { calls, id: stream, signal } = this.options.access;
+    const request = { stream, offeredBytes: Math.max(1, bytes) };
+    while ((await calls.call("readStream", request, { signal })).full)
+      ;
   }
 }
 
@@ -8202,13 +8673,15 @@ class StreamSide {
   get signal() {
     return this.#over.signal;
   }
-  start(id, maxMessageBytes) {
+  start(id, maxMessageBytes, batchBytes) {
     const access = { calls: this.calls, id, signal: this.signal };
     const onFailure = (error) => this.fail(this.#cutError(HedgerowError.from(error)));
     this.#outgoing = new OutgoingMessages({
       access,
       what: this.role === "sender" ? "message" : "reply",
       maxMessageBytes,
+      batchBytes,
+      onLateMessage: () => warnOfLateMessage(this.calls.logger, this.what),
       onFailure,
       onBlockedChange: (isBlocked) => {
         this.#isSendBlocked = isBlocked;
@@ -8216,6 +8689,7 @@ class StreamSide {
       }
     });
     this.#readAll(access).catch(onFailure);
+    onAbort(this.signal, () => IdleStreams.of(this.calls).leave(id));
     return this.#outgoing;
   }
   read(itemsOf) {
@@ -8261,6 +8735,8 @@ class StreamSide {
     this.fail(ENDED);
   }
   async #readAll({ calls, id: stream, signal }) {
+    const idle = IdleStreams.of(calls);
+    let spentMs = 0;
     for (let sequence = 1n;!this.#unread.hasEnded; ) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();
@@ -8268,7 +8744,9 @@ class StreamSide {
           await calls.call("readStream", { stream, sequence: 0n }, { signal });
         continue;
       }
-      const response = await calls.call("readStream", { stream, sequence: sequence++ }, { signal });
+      const response = await calls.call("readStream", { stream, sequence }, { signal, spentMs });
+      if (!response.idle)
+        idle.leave(stream);
       if (this.#unread.hasEnded)
         return;
       for (const part of response.parts)
@@ -8276,6 +8754,10 @@ class StreamSide {
       this.#checkStall();
       if (response.end)
         this.#onEnd(response.failure);
+      else if (response.wantsReceipt && this.#unread.isFull)
+        await calls.call("readStream", { stream, received: sequence }, { signal });
+      spentMs = response.idle ? await idle.wait(stream, signal) : 0;
+      sequence++;
     }
   }
   async #waitForReader() {
@@ -8363,12 +8845,14 @@ class ClientStreams {
     const { signal } = side;
     let isOpen = false;
     lifetime.onEnd((reason) => side.fail(isOpen ? interruptedError(lifetime.what, reason) : reason));
-    const { stream, maxMessageBytes } = await this.calls.call("openStream", opening, { signal });
+    const { stream, maxMessageBytes, batchBytes } = await this.calls.call("openStream", opening, {
+      signal
+    });
     if (signal.aborted)
       return this.#free(stream);
     isOpen = true;
     onAbort(signal, () => this.#free(stream));
-    const outgoing = side.start(stream, maxMessageBytes);
+    const outgoing = side.start(stream, maxMessageBytes, batchBytes);
     await outgoing.sendAll(input);
     outgoing.end();
   }
@@ -8859,6 +9343,9 @@ class ItemStream {
   dropUnread() {
     this.abort("reopen");
   }
+  avoidFeed() {
+    this.feed.avoid();
+  }
   close() {
     this.abort("reopen");
     this.operation[disposeSymbol]();
@@ -9023,6 +9510,9 @@ class ClientFeed {
     this.#changes.remove(item.wire.id);
     this.#changeSoon();
   }
+  avoid() {
+    this.options.onAvoided();
+  }
   get #hasEnded() {
     return this.#state.kind === "ended";
   }
@@ -9153,6 +9643,8 @@ class ClientFeed {
     const items = this.#itemsOf(ids);
     for (const item of items)
       this.#forget(item);
+    if (items.length > 0 && error.code === "unavailable")
+      this.avoid();
     this.#endInTurns(items, error);
   }
   #changeSoon() {
@@ -9247,10 +9739,23 @@ var FEED_PAUSE_MS = 100;
 
 class AddressFeeds {
   open = new Map;
+  avoided = new Map;
   singleStreamsUntil = Number.NEGATIVE_INFINITY;
   failedChanges = 0;
   failedItems = 0;
   failedAt = Number.NEGATIVE_INFINITY;
+  avoid(authorization, feed) {
+    if (this.open.get(authorization) !== feed)
+      return;
+    this.open.delete(authorization);
+    if (!this.avoided.has(authorization))
+      this.avoided.set(authorization, feed);
+  }
+  forget(authorization, feed) {
+    for (const feeds of [this.open, this.avoided])
+      if (feeds.get(authorization) === feed)
+        feeds.delete(authorization);
+  }
 }
 
 class ClientFeeds {
@@ -9269,9 +9774,10 @@ class ClientFeeds {
   }
   add(connection, authorization, request, requestBytes, operation) {
     const { watch, subscription } = this.#limits;
-    const maxUnreadBytes = request.case === "topic" ? subscription : watch;
-    const feed = this.#feedOf(connection, authorization);
-    return feed.add(request, requestBytes, maxUnreadBytes, operation);
+    const isTopic = request.case === "topic";
+    const avoided = isTopic ? this.#addressOf(connection.url).avoided.get(authorization) : null;
+    const feed = avoided ?? this.#feedOf(connection, authorization);
+    return feed.add(request, requestBytes, isTopic ? subscription : watch, operation);
   }
   #addressOf(url) {
     const address = this.#byUrl.get(url) ?? new AddressFeeds;
@@ -9297,7 +9803,8 @@ class ClientFeeds {
           address.failedChanges = 0;
       },
       onFailure: (step, failure, items) => this.#handleFailure(connection.url, step, failure, items),
-      onEnd: () => void address.open.delete(authorization)
+      onAvoided: () => address.avoid(authorization, feed),
+      onEnd: () => address.forget(authorization, feed)
     });
     address.open.set(authorization, feed);
     return feed;
@@ -9500,29 +10007,38 @@ function fullQueueError() {
 }
 
 // src/client/transport/transfer-calls.ts
+var DEFAULT_TIMEOUT_MS = 1e4;
 var RECORDS_TIMEOUT_MS = 30000;
 var CLOSE_STREAM_TIMEOUT_MS = 2000;
+var AWAIT_STREAMS_TIMEOUT_MS = 5000;
+var MIN_READ_TIMEOUT_MS = 1000;
+function recordsTimeoutMs(clientMs) {
+  return clientMs === DEFAULT_TIMEOUT_MS ? RECORDS_TIMEOUT_MS : clientMs;
+}
 var TIMEOUTS = {
   spillOpen: (ms) => ms,
   spillFind: (ms) => ms,
-  spillAppend: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
-  spillFetch: (ms) => Math.max(ms, RECORDS_TIMEOUT_MS),
+  spillAppend: recordsTimeoutMs,
+  spillFetch: recordsTimeoutMs,
   spillFree: (ms) => ms,
   openStream: (ms) => ms,
   writeStream: (ms) => ms + STREAM_WAIT_MS,
   readStream: (ms) => ms + STREAM_WAIT_MS,
+  awaitStreams: (ms) => Math.min(ms + STREAM_WAIT_MS, AWAIT_STREAMS_TIMEOUT_MS),
   closeStream: (ms) => Math.min(ms, CLOSE_STREAM_TIMEOUT_MS)
 };
-function transferCallsOf(calls, clientTimeoutMs, shutdown) {
+function transferCallsOf(calls, clientTimeoutMs, shutdown, logger) {
   const { clock } = calls.runtime;
   return {
     clock,
+    logger,
     shutdown,
-    async call(name, request, options) {
+    async call(name, request, { spentMs = 0, ...options } = {}) {
       if (shutdown.aborted)
         return await rejectAfterTurn(clock, shutdown.reason);
       const method = HedgerowService.method[name];
-      const timeoutMs = TIMEOUTS[name](clientTimeoutMs);
+      const minMs = Math.min(clientTimeoutMs, MIN_READ_TIMEOUT_MS);
+      const timeoutMs = TIMEOUTS[name](Math.max(minMs, clientTimeoutMs - spentMs));
       try {
         return await calls.unary(method, request, { timeoutMs, ...options });
       } catch (error) {
@@ -10434,7 +10950,7 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     worker,
     processZone
   });
-  const transfers = transferCallsOf(calls, timeoutMs, shutdown);
+  const transfers = transferCallsOf(calls, timeoutMs, shutdown, logger);
   const spillWriters = new OpenWriters(logger);
   return {
     runtime,
@@ -10550,7 +11066,7 @@ class RemoteCluster {
     checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
     return this.parts.messages.sendToOwner(key, data, options);
   });
-  actor = (declaration, id) => actorHandle(this, this.parts.runtime.clock, declaration, id);
+  actor = (declaration, id) => actorHandle(this, { clock: this.parts.runtime.clock, logger: this.parts.logger }, declaration, id);
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     return this.parts.messages.broadcast(data, options);
@@ -11002,7 +11518,8 @@ class AttachLoop {
   async #attach() {
     const { calls, process: process2, steps, handlesStreams, logger, closing: signal } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
-    const states = steps && { stateHandlers: stateHandlersOf(steps) };
+    const partial = this.isProgramRunning && { allowsUnserved: true };
+    const states = steps && { stateHandlers: stateHandlersOf(steps), ...partial };
     const node = await calls.attach({ process: process2, ...states }, call);
     const problem = ignoredOptionOf(node, steps, handlesStreams);
     if (problem === null)
@@ -11312,7 +11829,7 @@ class AttachmentRenewer {
       if (sequence >= this.#needed)
         this.#renewIn(sentAt + this.#renewAfterMs - clock.now());
       link.onSuccess("renewAttachment");
-      onRenewed();
+      onRenewed(response.unserved ?? "");
     } catch (error) {
       if (!HedgerowError.is(error, "conflict"))
         link.onFailure("renewAttachment", error);
@@ -11439,7 +11956,8 @@ class ClientAttachment {
       onExpired,
       onUseChanged
     });
-    const onRenewed = () => {
+    const onRenewed = (unserved) => {
+      options.onRenewed(unserved);
       if (!this.#isWatching)
         this.#watch();
     };
@@ -11740,8 +12258,9 @@ class DeliveryRunner {
         return replyResult(replyBytesOf(returned), maxReplyBytes);
       } catch (error) {
         const mayReject = kind !== 2 /* BROADCAST */ && stream === undefined;
-        if (mayReject && isRejected(error))
-          return rejectionResult(error);
+        const rejection = mayReject ? rejectionIn(error) : null;
+        if (rejection !== null)
+          return rejectionResult(rejection);
         this.#logFailure(open, error);
         return failureResult(error);
       } finally {
@@ -12081,6 +12600,33 @@ class OutageLog {
   }
 }
 
+// src/client/attach/process-readiness.ts
+class ProcessReadiness {
+  logger;
+  #hasStreamed = false;
+  #wasComplete = false;
+  #unserved = "";
+  constructor(logger) {
+    this.logger = logger;
+  }
+  get isReady() {
+    return this.#hasStreamed && this.#wasComplete;
+  }
+  onStreamOpened() {
+    this.#hasStreamed = true;
+  }
+  onRenewed(unserved, hasRoles) {
+    this.#wasComplete ||= unserved === "" && hasRoles;
+    if (unserved === this.#unserved)
+      return;
+    this.#unserved = unserved;
+    if (unserved === "")
+      this.logger.info("all actors and keyStates are served now");
+    else
+      this.logger.error("some actors or keyStates are not served", { error: unserved });
+  }
+}
+
 // src/client/attach/attached-member.ts
 var CLOSE_WORK_MS = 5000;
 var DRAIN_MS2 = 500;
@@ -12093,6 +12639,7 @@ class AttachedMember {
   #ownedObservers;
   #memberObservers;
   #outages;
+  #readiness;
   #loop;
   #work = new CallGate;
   #utf8 = new TextEncoder;
@@ -12122,6 +12669,7 @@ class AttachedMember {
     this.#ownedObservers = new OwnedObservers(logger, shardOf);
     this.#memberObservers = new MemberObservers(runtime.clock, (error) => this.#logCallback("observer", error), ({ state }) => state === "participant");
     this.#outages = new OutageLog(logger);
+    this.#readiness = new ProcessReadiness(logger);
     this.#loop = new AttachLoop({
       runtime,
       logger,
@@ -12154,6 +12702,9 @@ class AttachedMember {
   }
   get callers() {
     return this.#deliveries.callers;
+  }
+  get isReady() {
+    return this.#readiness.isReady;
   }
   get leader() {
     return this.#attachment?.renewer.leader ?? null;
@@ -12246,10 +12797,12 @@ class AttachedMember {
       onLost: (grants) => this.#notifyOwned([], grants),
       onExpired: (grants, blockedMs) => this.#outages.expired(grants, blockedMs),
       onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
+      onRenewed: (unserved) => this.#readiness.onRenewed(unserved, this.#roles.unsupportedError(node) === null),
       onMembers: (members) => this.#setMembers(members),
       onStreamOpened: () => {
         if (this.#loop.isProgramRunning)
           this.#notifyGap();
+        this.#readiness.onStreamOpened();
         this.#loop.onStreamOpened();
       },
       onGap: () => this.#notifyGap(),
@@ -12320,12 +12873,12 @@ function attachmentCallsOf(repeating, shortcut) {
 
 // src/client/attach/serve-stream.ts
 async function serveStream(calls, { delivery: { stream, from }, grant, operation, maxReplyBytes }, handler) {
-  const { id = "", metadata = {} } = stream ?? {};
+  const { id = "", metadata = {}, batchBytes = 0 } = stream ?? {};
   const side = new StreamSide(calls, "handler", "the handler's stream");
   const signal = checkOnRead(side.signal, () => grant?.signal.aborted);
   const context = { id: metadata.id ?? "", metadata, from, signal };
   const messages = side.read((part) => part.messages);
-  const outgoing = side.start(id, maxReplyBytes);
+  const outgoing = side.start(id, maxReplyBytes, batchBytes);
   operation.onEnd((reason) => side.abort(reason));
   const flush = async () => {
     if (!await outgoing.flush())
@@ -12383,6 +12936,9 @@ class AttachedCluster extends RemoteCluster {
   }
   get address() {
     return this.attached.node?.node ?? "";
+  }
+  get isReady() {
+    return this.attached.isReady;
   }
   get isLeader() {
     return this.attached.isLeader;
@@ -12493,6 +13049,8 @@ export {
   AttachReportSchema,
   AttachRequestSchema,
   AttachResponseSchema,
+  AwaitStreamsRequestSchema,
+  AwaitStreamsResponseSchema,
   BatchClaimsRequestSchema,
   BatchClaimsResponseSchema,
   BatchReadsRequestSchema,

@@ -10,7 +10,7 @@ interface CallableActor<State extends object = object, Methods = unknown> {
 /**
  * The methods of an actor, as its callers see them. A call resolves once its step is stored. It throws `rejected` if the
  * method throws `Rejected`, `invalid_argument` for a wrong argument, `no_handler` if the owner lacks the method, and
- * the errors of `sendToOwner`. The type of the result is not checked at run time.
+ * the errors of `sendToOwner`. It throws `outcome_unknown` if the result does not fit a type that the method declares.
  */
 type ActorCalls<Methods> = {
     readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;

@@ -1,3 +1,37 @@
+// src/observe/format.ts
+function withFields(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+};
+
 // src/errors.ts
 import { Code } from "@connectrpc/connect";
 var ERROR_CODES = {
@@ -103,6 +137,17 @@ class Rejected extends Error {
 }
 function isRejected(thrown) {
   return isError(thrown) && REJECTED_BRAND in thrown;
+}
+function rejectionIn(thrown) {
+  try {
+    if (isRejected(thrown))
+      return thrown;
+    const isAggregate = isError(thrown) && thrown.name === "AggregateError";
+    const errors = isAggregate ? thrown.errors : [];
+    return errors.length === 1 ? rejectionIn(errors[0]) : null;
+  } catch {
+    return null;
+  }
 }
 function usageError(message) {
   return new HedgerowError("invalid_argument", message);
@@ -334,106 +379,14 @@ function tooLargeError(what, bytes, maxBytes) {
   return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
 }
 
-// src/portable/actor-arguments.ts
-var INVALID_CALL = "hedgerow.invalid_call";
-var UNKNOWN_METHOD = "hedgerow.unknown_method";
-var Integer = {
-  "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
-};
-var BUILT_IN = new Map([
-  [String, validatorOf("a string", (value) => typeof value === "string")],
-  [Number, validatorOf("a number", Number.isFinite)],
-  [Boolean, validatorOf("a boolean", (value) => typeof value === "boolean")]
-]);
-function validatorOf(expected, fits) {
-  return (value) => fits(value) ? { value } : { issues: [{ message: `expected ${expected}, got ${kindOf(value)}` }] };
-}
-function checkParameters(what, given) {
-  const fix = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
-  if (!Array.isArray(given))
-    throw usageError(`${what}: the parameters are ${kindOf(given)}: give an array of ${fix}`);
-  const index = given.findIndex((each) => !BUILT_IN.has(each) && typeof each?.["~standard"]?.validate !== "function");
-  if (index >= 0)
-    throw usageError(`${what}: parameter ${index + 1} has no type: give ${fix}`);
-}
-
-class ArgumentChecker {
-  method;
-  #validators;
-  constructor(method, parameters) {
-    this.method = method;
-    this.#validators = parameters.map((parameter) => {
-      const builtIn = BUILT_IN.get(parameter);
-      return builtIn ?? ((value) => parameter["~standard"].validate(value));
-    });
-  }
-  check(args, checked = []) {
-    const validators = this.#validators;
-    if (args.length > validators.length)
-      throw this.#countError(args);
-    while (checked.length < validators.length) {
-      const result = validators[checked.length](args[checked.length]);
-      if ("then" in result)
-        return result.then((settled) => this.check(args, this.#add(settled, args, checked)));
-      this.#add(result, args, checked);
-    }
-    return checked;
-  }
-  #add(result, args, checked) {
-    if (!result.issues) {
-      checked.push(result.value);
-      return checked;
-    }
-    if (checked.length >= args.length)
-      throw this.#countError(args);
-    const problem = describeIssue(result.issues[0]);
-    throw new Rejected(INVALID_CALL, `${this.method}: argument ${checked.length + 1}${problem}`);
-  }
-  #countError({ length }) {
-    const count = this.#validators.length;
-    const expected = count === 1 ? "1 argument" : `${count} arguments`;
-    return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
-  }
-}
-function describeIssue(issue) {
-  const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
-  const field = path.length === 0 ? "" : `, field ${JSON.stringify(path.join("."))}`;
-  return `${field}: ${issue?.message ?? "its schema refuses it"}`;
-}
-
-// src/runtime/abort.ts
-var followers = new WeakMap;
-var checks = new WeakMap;
-function checkedProperty(name) {
-  return {
-    configurable: true,
-    get() {
-      checks.get(this)?.();
-      return Reflect.get(Object.getPrototypeOf(this), name, this);
-    }
-  };
-}
-var CHECKED_PROPERTIES = {
-  aborted: checkedProperty("aborted"),
-  reason: checkedProperty("reason"),
-  throwIfAborted: {
-    configurable: true,
-    writable: true,
-    value() {
-      if (this.aborted)
-        throw this.reason;
-    }
-  }
-};
-
-// src/runtime/iteration.ts
-var LEFT = new HedgerowError("canceled", "the caller has left the loop");
-
 // src/portable/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
 var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 var PLAIN_FIX = "use only plain objects, arrays, strings, finite numbers, booleans and null";
+function isContainer(value) {
+  return typeof value === "object" && value !== null;
+}
 function parseJsonObject(text) {
   try {
     const value = JSON.parse(text);
@@ -531,16 +484,286 @@ function pathText(path) {
   return path.join(".").slice(0, MAX_PATH_CHARACTERS);
 }
 
+// src/portable/dropped-fields.ts
+var MAX_CONVERTED = 100;
+var PROBE = /* @__PURE__ */ Symbol("probe");
+
+class DroppedFieldFinder {
+  validate;
+  #converted = new Set;
+  constructor(validate) {
+    this.validate = validate;
+  }
+  find(input, output) {
+    if (input === output || !isContainer(input))
+      return null;
+    const all = suspectsOf(input, output, [], []);
+    const suspects = all.filter(({ path }) => !this.#converted.has(placeOf(path)));
+    return suspects.length === 0 ? null : this.#judge(input, output, suspects);
+  }
+  async #judge(input, output, all) {
+    const passed = objectsOf(output);
+    const asked = new Map;
+    const hasSpied = await this.#run(spyOn(input, asked)) !== null;
+    const isAsked = (parent, name) => !hasSpied || asked.get(parent)?.has(String(name)) === true;
+    const isSeen = ({ parent, output }) => isContainer(output) || [...asked.get(parent) ?? []].some((name) => name !== "then");
+    const suspects = all.filter((suspect) => !passed.has(suspect.parent) && isSeen(suspect));
+    const doubtful = suspects.filter(({ parent, path }) => isAsked(parent, path.at(-1)));
+    const isIgnored = doubtful.length > 0 && await this.#ignores(input, output, doubtful);
+    const converted = new Set(isIgnored ? [] : doubtful);
+    for (const { path } of converted)
+      if (this.#converted.size < MAX_CONVERTED)
+        this.#converted.add(placeOf(path));
+    const missing = new Map;
+    const dropped = outermost(suspects.filter((suspect) => !converted.has(suspect)));
+    return dropped.map(({ path, parent, output }) => {
+      const names = missing.get(parent) ?? missingNames(parent, output, asked.get(parent));
+      missing.set(parent, names);
+      return { path, intended: names.get(foldedName(String(path.at(-1)))) };
+    });
+  }
+  async #ignores(input, output, suspects) {
+    const fields = outermost(suspects);
+    if (fields.some(({ parent }) => Array.isArray(parent)))
+      return false;
+    const copy = JSON.parse(JSON.stringify(input));
+    for (const { path } of fields) {
+      const parent = path.slice(0, -1).reduce((value, name) => value[name], copy);
+      Object.defineProperty(parent, path.at(-1), { value: PROBE });
+    }
+    const result = await this.#run(copy);
+    return result !== null && isSame(result.value, output);
+  }
+  async #run(copy) {
+    try {
+      const result = await this.validate(copy);
+      return result.issues ? null : result;
+    } catch {
+      return null;
+    }
+  }
+}
+function suspectsOf(parent, output, path, found) {
+  for (const name of Array.isArray(parent) ? parent.keys() : Object.keys(parent)) {
+    const given = parent[name];
+    const isKept = isContainer(output) && Object.hasOwn(output, name);
+    const kept = isKept ? output[name] : undefined;
+    if (given === kept)
+      continue;
+    path.push(name);
+    if (!isKept && (typeof name === "string" || Array.isArray(output)))
+      found.push({ path: [...path], parent, output });
+    if (isContainer(given))
+      suspectsOf(given, kept, path, found);
+    path.pop();
+  }
+  return found;
+}
+function outermost(suspects) {
+  let outer;
+  return suspects.filter(({ path }) => {
+    if (outer?.every((name, index) => name === path[index]))
+      return false;
+    outer = path;
+    return true;
+  });
+}
+function objectsOf(value) {
+  const objects = new Set([value]);
+  for (const each of objects) {
+    if (!isContainer(each))
+      continue;
+    const isCollection = each instanceof Map || each instanceof Set;
+    for (const field of isCollection ? each.values() : Object.values(each))
+      if (isContainer(field))
+        objects.add(field);
+  }
+  return objects;
+}
+function spyOn(value, asked) {
+  if (!isContainer(value))
+    return value;
+  const names = new Set;
+  asked.set(value, names);
+  const copy = Array.isArray(value) ? value.map((element) => spyOn(element, asked)) : Object.fromEntries(Object.entries(value).map(([name, field]) => [name, spyOn(field, asked)]));
+  const note = (name) => typeof name === "string" && names.add(name);
+  return new Proxy(copy, {
+    get(target, name) {
+      note(name);
+      return Reflect.get(target, name);
+    },
+    has(target, name) {
+      note(name);
+      return Reflect.has(target, name);
+    }
+  });
+}
+function missingNames(parent, output, asked = new Set) {
+  const names = [...asked, ...isContainer(output) ? Object.keys(output) : []];
+  return new Map(names.filter((name) => !(name in parent)).map((name) => [foldedName(name), name]));
+}
+function foldedName(name) {
+  return name.replace(/[_-]/g, "").toLowerCase();
+}
+function placeOf(path) {
+  return path.map((name) => typeof name === "number" ? "*" : name).join(".");
+}
+function isSame(first, second) {
+  if (!isContainer(first) || !isContainer(second))
+    return first === second;
+  if (first instanceof Date && second instanceof Date)
+    return first.getTime() === second.getTime();
+  const names = Object.keys(first);
+  return (Array.isArray(first) || Object.getPrototypeOf(first) === Object.prototype) && names.length === Object.keys(second).length && names.every((name) => isSame(first[name], second[name]));
+}
+
+// src/portable/actor-arguments.ts
+var INVALID_CALL = "hedgerow.invalid_call";
+var UNKNOWN_METHOD = "hedgerow.unknown_method";
+var TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+var Integer = {
+  "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
+};
+var BUILT_IN = new Map([
+  [String, validatorOf("a string", (value) => typeof value === "string")],
+  [Number, validatorOf("a number", Number.isFinite)],
+  [Boolean, validatorOf("a boolean", (value) => typeof value === "boolean")]
+]);
+function validatorOf(expected, fits) {
+  return (value) => fits(value) ? { value } : { issues: [{ message: `expected ${expected}, got ${kindOf(value)}` }] };
+}
+function checkTypes(what, parameters, result) {
+  if (!Array.isArray(parameters))
+    throw usageError(`${what}: the parameters are ${kindOf(parameters)}: give an array of ${TYPES}`);
+  const index = parameters.findIndex((each) => !isType(each));
+  if (index >= 0)
+    throw usageError(`${what}: parameter ${index + 1} has no type: give ${TYPES}`);
+  if (result !== undefined && !isType(result))
+    throw usageError(`${what}: the result has no type: give ${TYPES}`);
+}
+function isType(given) {
+  const schema = given;
+  return BUILT_IN.has(given) || typeof schema?.["~standard"]?.validate === "function";
+}
+function declaredType(type) {
+  const validate = BUILT_IN.get(type) ?? ((value) => type["~standard"].validate(value));
+  return { validate, dropped: new DroppedFieldFinder(validate) };
+}
+
+class ArgumentChecker {
+  method;
+  #types;
+  constructor(method, parameters) {
+    this.method = method;
+    this.#types = parameters.map(declaredType);
+  }
+  check(args, site, checked = []) {
+    if (args.length > this.#types.length)
+      throw this.#countError(args);
+    while (checked.length < this.#types.length) {
+      const result = this.#types[checked.length].validate(args[checked.length]);
+      const pending = "then" in result ? result.then((settled) => this.#add(settled, args, site, checked)) : this.#add(result, args, site, checked);
+      if (pending !== undefined)
+        return pending.then(() => this.check(args, site, checked));
+    }
+    return checked;
+  }
+  #add(result, args, site, checked) {
+    const index = checked.length;
+    if (result.issues) {
+      if (index >= args.length)
+        throw this.#countError(args);
+      throw this.#argumentError(index, describeIssue(result.issues[0]));
+    }
+    checked.push(result.value);
+    return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
+      const mistake = fields.map(describeMistake).find((problem) => problem !== null);
+      if (mistake !== undefined)
+        throw this.#argumentError(index, mistake);
+      for (const { path } of fields)
+        site.warnings.warnOfDroppedField(site.key, `argument ${index + 1} of ${this.method}`, path);
+    });
+  }
+  #argumentError(index, problem) {
+    return new Rejected(INVALID_CALL, `${this.method}: argument ${index + 1}${problem}`);
+  }
+  #countError({ length }) {
+    const count = this.#types.length;
+    const expected = count === 1 ? "1 argument" : `${count} arguments`;
+    return new Rejected(INVALID_CALL, `${this.method}: expected ${expected}, got ${length}`);
+  }
+}
+
+class ResultChecker {
+  method;
+  #type;
+  constructor(method, type) {
+    this.method = method;
+    this.#type = declaredType(type);
+  }
+  async check(given, fail, site) {
+    const result = await this.#type.validate(given);
+    if (result.issues)
+      throw fail(`does not fit its type${describeIssue(result.issues[0])}`);
+    for (const { path } of (site && await this.#type.dropped.find(given, result.value)) ?? [])
+      site?.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+    return result.value;
+  }
+}
+function describeMistake({ path, intended }) {
+  const name = path.at(-1);
+  if (typeof name === "number")
+    return `${fieldText(path.slice(0, -1))}: the array is too long: give at most ${name} elements`;
+  if (intended === undefined)
+    return null;
+  return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
+}
+function describeIssue(issue) {
+  const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
+  return `${fieldText(path)}: ${issue?.message ?? "its schema refuses it"}`;
+}
+function fieldText(path) {
+  return path.length === 0 ? "" : `, field ${quotePath(path)}`;
+}
+
+// src/runtime/abort.ts
+var followers = new WeakMap;
+var checks = new WeakMap;
+function checkedProperty(name) {
+  return {
+    configurable: true,
+    get() {
+      checks.get(this)?.();
+      return Reflect.get(Object.getPrototypeOf(this), name, this);
+    }
+  };
+}
+var CHECKED_PROPERTIES = {
+  aborted: checkedProperty("aborted"),
+  reason: checkedProperty("reason"),
+  throwIfAborted: {
+    configurable: true,
+    writable: true,
+    value() {
+      if (this.aborted)
+        throw this.reason;
+    }
+  }
+};
+
+// src/runtime/iteration.ts
+var LEFT = new HedgerowError("canceled", "the caller has left the loop");
+
 // src/portable/actor-dispatch.ts
 var utf8 = new TextDecoder("utf-8", { fatal: true });
 var NO_ARGUMENTS = [];
 function dispatcherOf(methods) {
   const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
-  return (state, data, step) => {
+  return (state, data, step, warnings) => {
     const { method, args } = decodeCall(data);
     const run = byName.get(method);
     if (run !== undefined)
-      return run(state, step, args);
+      return run(state, step, args, warnings);
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
@@ -548,13 +771,17 @@ function dispatcherOf(methods) {
 function runnerOf(name, method) {
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
-  const encode = (result) => faithfulJson(result ?? null, fail);
+  const resultChecker = method.result && new ResultChecker(name, method.result);
+  const encode = (result) => {
+    const json = faithfulJson(result ?? null, fail);
+    return resultChecker?.check(JSON.parse(json), fail).then(() => json) ?? json;
+  };
   const run = (state, step, args) => {
     const result = method(state, step, ...args);
     return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
   };
-  return (state, step, given) => {
-    const args = checker.check(given);
+  return (state, step, given, warnings) => {
+    const args = checker.check(given, { key: step.key, warnings });
     return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
   };
 }
@@ -591,6 +818,74 @@ function textOrNull(data) {
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
 
+// src/portable/replaced-objects.ts
+function shapeOf(initial) {
+  if (!isContainer(initial) || Array.isArray(initial))
+    return;
+  return new Map(Object.entries(initial).map(([name, field]) => [name, shapeOf(field)]));
+}
+
+class ReplacedObjects {
+  state;
+  #before;
+  constructor(state, shape) {
+    this.state = state;
+    this.#before = placesOf(state, shape);
+  }
+  lostFields() {
+    const replaced = this.#before.filter((place) => currentValueAt(place) !== place.value);
+    if (replaced.length === 0)
+      return [];
+    const old = new Set(this.#before.map(({ value }) => value));
+    const kept = new Set(placesOf(this.state, undefined).map(({ value }) => value));
+    const lost = [];
+    const compare = (place, successor) => {
+      const { value, shape } = place;
+      if (!isContainer(successor) || old.has(successor) || kept.has(value))
+        return;
+      if (Array.isArray(value) !== Array.isArray(successor))
+        return;
+      const names = [...namesOf(value)];
+      const isShared = (name) => Object.hasOwn(successor, name);
+      const isRecord = shape ? shape.size > 0 : !Array.isArray(value) && names.some(isShared);
+      for (const name of names) {
+        const field = value[name];
+        if (!isShared(name)) {
+          if (isRecord && !shape?.has(`${name}`))
+            lost.push([...pathOf(place), name]);
+        } else if (isContainer(field))
+          compare(childOf(place, name, field), successor[name]);
+      }
+    };
+    for (const place of replaced)
+      compare(place, currentValueAt(place));
+    return lost;
+  }
+}
+function placesOf(state, shape) {
+  const places = [{ value: state, name: "", parent: null, shape }];
+  for (const place of places) {
+    for (const name of namesOf(place.value)) {
+      const field = place.value[name];
+      if (isContainer(field))
+        places.push(childOf(place, name, field));
+    }
+  }
+  return places;
+}
+function namesOf(value) {
+  return Array.isArray(value) ? value.keys() : Object.keys(value);
+}
+function currentValueAt({ parent, name, value }) {
+  return parent === null ? value : parent.value[name];
+}
+function childOf(parent, name, value) {
+  return { value, name, parent, shape: parent.shape?.get(`${name}`) };
+}
+function pathOf({ parent, name }) {
+  return parent === null ? [] : [...pathOf(parent), name];
+}
+
 // src/portable/state-version.ts
 var VERSION_FIELD = "__hedgerow_version";
 var MAX_STATE_VERSION = 999999999;
@@ -600,19 +895,24 @@ function versionOfFields(state) {
 }
 function newerStateError(key, stored, known, reader = "its owner's handler") {
   const problem = `the state of ${JSON.stringify(key)} has version ${stored}, but ${reader} has version ${known}`;
-  return new HedgerowError("no_handler", `${problem}: roll out the service of version ${stored}`);
+  const wayBack = `the old code as version ${stored + 1} with a migrate that undoes the change`;
+  const fix = `roll out the service of version ${stored}, or to go back, ${wayBack}`;
+  return new HedgerowError("no_handler", `${problem}: ${fix}`);
 }
 
 // src/portable/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
 var REPAIR_FIX = "put a valid state, or delete the key";
 var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
+var GENERATED_VALUE = /[\da-f]{8}(-[\da-f]{4}){3}-(?!0{12})[\da-f]{12}|\b[12]\d{9}(?!000)\d{3}\b|T(?!00:00:00)[\d:]{8}\.\d{3}/;
 
 class StateJson {
   initialFields;
   #initial;
   #kinds;
   #names;
+  #generated;
+  #shape;
   #migrate;
   version;
   constructor(what, { initial, version = 1, migrate }, initialFields) {
@@ -621,6 +921,8 @@ class StateJson {
     const fields = Object.entries(JSON.parse(this.#initial));
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
     this.#names = new Set(Object.keys(initial));
+    this.#generated = fields.filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value))).map(([name]) => name);
+    this.#shape = shapeOf(initial);
     this.#migrate = migrate;
     this.version = version;
   }
@@ -643,13 +945,28 @@ class StateJson {
     if (changed !== null)
       throw fail(`${changed}: ${REPAIR_FIX}`);
     const isComplete = this.#missingField(state) === undefined;
-    if (warnings && (this.initialFields === "all" || !isComplete)) {
+    const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
+    if (warnings && (declaresAll || !isComplete)) {
       for (const name in state) {
         if (!this.#names.has(name))
           warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
+  }
+  noteObjects(state) {
+    return new ReplacedObjects(state, this.#shape);
+  }
+  mayDecodeDifferently(key, stored, decoded) {
+    if (this.version === 1 && this.#generated.length === 0)
+      return false;
+    const isCurrent = stored.startsWith(`{"${VERSION_FIELD}":${this.version},`);
+    if (this.version > 1 && !isCurrent && JSON.stringify(this.decode(key, stored)) !== decoded)
+      return true;
+    if (this.#generated.length === 0)
+      return false;
+    const fields = JSON.parse(stored);
+    return this.#generated.some((name) => !Object.hasOwn(fields, name));
   }
   #migrated(key, stored, from) {
     const what = `the migration from version ${from}`;
@@ -757,9 +1074,10 @@ function checkedKeyState(what, given, initialFields = "required") {
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
+  const handleMessage = (state, data, step) => handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
-      return { handlers, json, alarmTimeoutMs: null };
+      return { handlers, handleMessage, json, alarmTimeoutMs: null };
     throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
   }
   if (typeof onAlarm !== "function")
@@ -769,7 +1087,7 @@ function checkedKeyState(what, given, initialFields = "required") {
     const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
-  return { handlers, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+  return { handlers, handleMessage, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
 }
 function checkAlarmLimit(what, handlers) {
   const { maxConcurrentAlarms: limit, onAlarm } = handlers;
@@ -824,8 +1142,13 @@ function checkedActor(what, given) {
     throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
   checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
   checkMethods(`${what}.methods`, methods);
-  const keyState = checkedKeyState(what, { ...options, onMessage: dispatcherOf(methods) }, "all");
-  const checked = { ...keyState, prefix, methodNames: Object.keys(methods) };
+  const handleMessage = dispatcherOf(methods);
+  const keyState = checkedKeyState(what, { ...options, onMessage: handleMessage }, "all");
+  const results = new Map(Object.entries(methods).map(([name, { result }]) => [
+    name,
+    result && new ResultChecker(name, result)
+  ]));
+  const checked = { ...keyState, handleMessage, prefix, results };
   checkedActors.set(given, checked);
   return checked;
 }
@@ -838,7 +1161,59 @@ function checkMethods(what, methods) {
       throw usageError(`${what}: the name ${name} is reserved: rename the method`);
     if (typeof method !== "function" || !("parameters" in method))
       throw usageError(`${what}.${name} declares no parameters: give ${example}`);
-    checkParameters(`${what}.${name}`, method.parameters);
+    checkTypes(`${what}.${name}`, method.parameters, Reflect.get(method, "result"));
+  }
+}
+
+// src/portable/field-warnings.ts
+var MAX_FIELDS = 100;
+
+class FieldWarnings {
+  prefix;
+  logger;
+  #warned = {
+    state: new Set,
+    replaced: new Set,
+    call: new Set
+  };
+  constructor(prefix, logger) {
+    this.prefix = prefix;
+    this.logger = logger;
+  }
+  warnOfUnknownField(key, field) {
+    if (!this.#isFirst("state", field))
+      return;
+    const fix = "add it there, or after a rename or removal declare a version and migrate";
+    this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
+  }
+  warnOfLostProperty(key, field) {
+    if (!this.#isFirst("state", field))
+      return;
+    const problem = "a step has given an array a named property, which is not stored";
+    this.#warn(key, field, `${problem}: use an object for this field`);
+  }
+  warnOfReplacedField(key, path) {
+    if (!this.#isFirst("replaced", pathText(path.slice(-1))))
+      return;
+    const problem = "a step has replaced an object, and lost a field that newer code may need";
+    const fix = "change the object in place, or give the field as undefined to remove it";
+    this.#warn(key, pathText(path), `${problem}: ${fix}`);
+  }
+  warnOfDroppedField(key, whole, path) {
+    if (!this.#isFirst("call", `${whole} ${pathText([placeOf(path)])}`))
+      return;
+    const fix = "add the field to the schema, or correct its name";
+    this.#warn(key, pathText(path), `${whole} has a field that its schema drops: ${fix}`);
+  }
+  #isFirst(kind, field) {
+    const warned = this.#warned[kind];
+    if (warned.has(field) || warned.size >= MAX_FIELDS)
+      return false;
+    warned.add(field);
+    return true;
+  }
+  #warn(key, field, message) {
+    this.logger.warn(message, { prefix: this.prefix, key, field });
   }
 }
 
@@ -853,29 +1228,39 @@ function decode(data) {
 }
 
 // src/portable/actor-handle.ts
+var callerWarnings = new WeakMap;
+function warningsOf(logger, { prefix }) {
+  const byPrefix = callerWarnings.get(logger) ?? new Map;
+  const warnings = byPrefix.get(prefix) ?? new FieldWarnings(prefix, logger);
+  callerWarnings.set(logger, byPrefix.set(prefix, warnings));
+  return warnings;
+}
 function actorKey(what, { prefix }, id) {
   if (typeof id !== "string" || id === "")
     throw usageError(`${what}: the id is ${id === "" ? "empty" : kindOf(id)}: give a string`);
   checkKey(prefix + id);
   return prefix + id;
 }
-function actorCalls({ methodNames }, key, send) {
+function actorCalls({ results }, site, send) {
   const calls = {};
-  for (const method of methodNames)
-    calls[method] = (...args) => call(key, method, args, send);
+  for (const [method, checker] of results) {
+    calls[method] = async (...args) => {
+      const fail = (problem) => replyError(site.key, method, problem);
+      const result = decodeReply(await call(site.key, method, args, send), fail);
+      return checker === undefined ? result : await checker.check(result, fail, site);
+    };
+  }
   return calls;
 }
 async function call(key, method, args, send) {
   while (args.length > 0 && args.at(-1) === undefined)
     args.pop();
   const encoded = args.map((value, index) => faithfulJson(value, (problem) => usageError(`${method}: argument ${index + 1} ${problem}`)));
-  let reply;
   try {
-    reply = await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
+    return await send(`{"method":${JSON.stringify(method)},"args":[${encoded.join()}]}`);
   } catch (error) {
     throw callerError(key, error);
   }
-  return decodeReply(key, method, textOf(reply) || "null");
 }
 function callerError(key, error) {
   const rejection = HedgerowError.is(error, "rejected") ? error.rejection : undefined;
@@ -884,11 +1269,12 @@ function callerError(key, error) {
   const code = rejection.code === INVALID_CALL ? "invalid_argument" : "no_handler";
   return new HedgerowError(code, `the actor ${JSON.stringify(key)}: ${rejection.text}`);
 }
-function decodeReply(key, method, text) {
-  const fail = (problem) => {
-    const step = `the step of ${JSON.stringify(key)} was stored`;
-    return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
-  };
+function replyError(key, method, problem) {
+  const step = `the step of ${JSON.stringify(key)} was stored`;
+  return new HedgerowError("outcome_unknown", `${step}, but the reply of ${method} ${problem}`);
+}
+function decodeReply(reply, fail) {
+  const text = textOf(reply) || "null";
   let result;
   try {
     result = JSON.parse(text);
@@ -901,67 +1287,6 @@ function decodeReply(key, method, text) {
 
 // src/testing/memory-key.ts
 import { HedgerowError as HedgerowError2 } from "#client";
-
-// src/observe/format.ts
-function withFields(message, fields) {
-  const head = oneLine(message);
-  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
-  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
-}
-var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
-function quoted(text) {
-  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
-}
-function oneLine(text) {
-  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
-}
-var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
-function hasControl(text) {
-  return text.search(CONTROL) !== -1;
-}
-function escapeCharacter(character) {
-  if (character === `
-`)
-    return "\\n";
-  if (character === "\t")
-    return "\\t";
-  if (character === "\r")
-    return "\\r";
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-}
-var stderrLogger = {
-  debug() {},
-  info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
-};
-
-// src/portable/field-warnings.ts
-var MAX_FIELDS = 100;
-
-class FieldWarnings {
-  prefix;
-  logger;
-  #warned = new Set;
-  constructor(prefix, logger) {
-    this.prefix = prefix;
-    this.logger = logger;
-  }
-  warnOfUnknownField(key, field) {
-    const fix = "add it there, or after a rename or removal declare a version and migrate";
-    this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
-  }
-  warnOfLostProperty(key, field) {
-    const problem = "a step has given an array a named property, which is not stored";
-    this.#warn(key, field, `${problem}: use an object for this field`);
-  }
-  #warn(key, field, message) {
-    if (this.#warned.has(field) || this.#warned.size >= MAX_FIELDS)
-      return;
-    this.#warned.add(field);
-    this.logger.warn(message, { prefix: this.prefix, key, field });
-  }
-}
 
 // src/portable/handler-node.ts
 function addNode(context, node) {
@@ -1065,9 +1390,10 @@ class KeyStateRunner {
     const keyState = this.#byPrefix.get(prefix);
     if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
       throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
-    const { handlers, json, warnings } = keyState;
+    const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
+    const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
     const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node());
@@ -1076,11 +1402,12 @@ class KeyStateRunner {
       if (data === null)
         await handlers.onAlarm?.(state, step);
       else
-        returned = await handlers.onMessage(state, data, step);
+        returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
-      if (data !== null || !isRejected(cause))
-        throw cause;
-      throw new HedgerowError("handler_failed", cause.message, { cause });
+      const rejection = rejectionIn(cause);
+      if (data !== null || rejection === null)
+        throw rejection ?? cause;
+      throw new HedgerowError("handler_failed", rejection.message, { cause });
     } finally {
       calls.end();
     }
@@ -1088,8 +1415,12 @@ class KeyStateRunner {
     const { change } = calls;
     if (change.delete)
       return { reply, delete: true };
-    const needsState = stored === null && change.alarmInMs !== undefined;
-    const changed = json.encodeChanged(context.key, state, needsState ? null : before, warnings);
+    let changed = json.encodeChanged(context.key, state, before, warnings);
+    if (changed !== undefined) {
+      for (const path of objects?.lostFields() ?? [])
+        warnings.warnOfReplacedField(context.key, path);
+    } else if (stored === null ? change.alarmInMs !== undefined : json.mayDecodeDifferently(context.key, stored, before))
+      changed = json.encodeChanged(context.key, state, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
 }
@@ -1248,7 +1579,7 @@ function offlineActor(declaration, options = {}) {
   const memory = new MemoryKey({ prefix: keyState.prefix, key, keyState, stored, clock, node });
   const send = (message) => memory.send(new TextEncoder().encode(message), "due alarm first");
   return {
-    call: actorCalls(keyState, key, send),
+    call: actorCalls(keyState, { key, warnings: warningsOf(stderrLogger, keyState) }, send),
     get state() {
       return memory.decode();
     },

@@ -4,7 +4,7 @@ import importlib
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from typing import Any, cast
 
 SIGNAL_POLL = 0.25
@@ -80,25 +80,34 @@ class Latch:
 
     def __init__(self) -> None:
         self._is_set = False
+        self._gates: list[threading.Lock] = []
+        """The waiting threads. They take no lock, since a signal handler may interrupt one and wait for `set`."""
         self._wakers: list[Callable[[], object]] = []
+        """The waiting greenlets."""
         self._lock = native_lock(reentrant=True)  # a signal handler may set it
 
     def set(self) -> None:
-        with self._lock:
-            self._is_set = True
-            while self._wakers:
-                self._wakers.pop()()
+        self._is_set = True
+        with suppress(IndexError):  # a waiter has left
+            while self._gates:
+                self._gates.pop().release()
+        if self._wakers:
+            with self._lock:
+                while self._wakers:
+                    self._wakers.pop()()
 
     def wait(self, timeout: float | None = None) -> None:
         if (gevent := _gevent()) is None:
             gate = threading.Lock()
             gate.acquire()
-
-            def sleep() -> None:
-                while not gate.acquire(timeout=SIGNAL_POLL if timeout is None else timeout) and timeout is None:
-                    pass
-
-            self._block(gate.release, sleep)
+            self._gates.append(gate)
+            try:
+                while not self._is_set:
+                    if gate.acquire(timeout=SIGNAL_POLL if timeout is None else timeout) or timeout is not None:
+                        break
+            finally:
+                with suppress(ValueError):  # `set` has taken it
+                    self._gates.remove(gate)
             return
         woken = importlib.import_module("gevent.event").Event()
         with gevent.get_hub().loop.async_() as watcher:  # only its `send` is safe on another thread

@@ -4,7 +4,7 @@ import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { pathOf } from "../../rpc/server.ts";
 import { onAbort } from "../../runtime/abort.ts";
-import { accessRefusal, type ClientCall, type ClientTokens, permissionFor } from "./access.ts";
+import { accessRefusal, type ClientTokens, permissionFor } from "./access.ts";
 
 const { acquireLock, acquireSemaphore, acquireRun } = HedgerowService.method;
 /** Their handlers release a grant that arrives after the end of its call. */
@@ -34,9 +34,10 @@ export class RevocableCalls {
   }
 
   /** The same route, whose calls end with their token's permission. */
-  guard({ method, handle }: PeerRoute): PeerRoute {
+  guard(route: PeerRoute): PeerRoute {
+    const { method, handle } = route;
     return {
-      method,
+      ...route,
       handle: async (request, call) => {
         const revocable = this.begin(method, request, call);
         try {
@@ -51,23 +52,24 @@ export class RevocableCalls {
   }
 
   /** Throws `unauthenticated` or `forbidden` if the token has lost its permission while the request was arriving. */
+  checkAccess(method: DescMethod, headers: Headers | undefined): void {
+    const refusal = this.#refusalOf(method, headers);
+    if (refusal !== null) throw refusal;
+  }
+
+  /** Throws like `checkAccess`. */
   begin(
     method: DescMethod,
     request: unknown,
     { headers, signal }: Pick<ServedCall, "headers" | "signal">,
   ): RevocableCall {
-    const call: ClientCall = {
-      path: pathOf(method),
-      authorization: headers?.get("authorization") ?? null,
-    };
-    const refusal = accessRefusal(this.tokens, call);
-    if (refusal !== null) throw refusal;
+    this.checkAccess(method, headers);
     const controller = new AbortController();
     const abort = (): void => controller.abort(signal?.reason);
     if (signal?.aborted === true) abort();
     const unfollow = signal && onAbort(signal, abort);
     const check = (): void => {
-      const refusal = accessRefusal(this.tokens, call);
+      const refusal = this.#refusalOf(method, headers);
       if (refusal === null) return;
       revocable.revocation ??= revocationError(method, request, refusal);
       // Handlers treat it like a caller that has left.
@@ -88,6 +90,11 @@ export class RevocableCalls {
   stop(): void {
     this.#unfollow();
   }
+
+  #refusalOf(method: DescMethod, headers: Headers | undefined): HedgerowError | null {
+    const authorization = headers?.get("authorization") ?? null;
+    return accessRefusal(this.tokens, { path: pathOf(method), authorization });
+  }
 }
 
 /** `refusal` means that nothing was done, so a call with a possible effect needs another code. */
@@ -105,15 +112,16 @@ function revocationError(
   return isRetried ? new HedgerowError("unavailable", message) : refusal;
 }
 
-/** Keeps the getters of `call` lazy. */
-function withSignal(call: ServedCall, signal: AbortSignal): ServedCall {
-  const { timeoutMs, headers, reply, reserveWithinMs } = call;
+/** Keeps the getters of `call` lazy. With `Required`, the compiler notices a field that is not passed on. */
+function withSignal(call: ServedCall, signal: AbortSignal): Required<ServedCall> {
+  const { timeoutMs, headers, reply, reserveWithinMs, releaseRequest } = call;
   return {
     timeoutMs,
     signal,
     headers,
     reply,
     reserveWithinMs,
+    releaseRequest,
     get trace() {
       return call.trace;
     },

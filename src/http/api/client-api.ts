@@ -208,7 +208,7 @@ export function createClientApi(
     ...batchedClaimRoutes(node.address, parts),
   ];
   const batchOptions = { clock, logger: parts.logger, timeoutMs: defaultTimeoutMs };
-  const batches = batchKinds(batched, parts.batchSizes, batchOptions);
+  const batches = batchKinds(batched, parts.batchSizes, batchOptions, revocable);
   const streams = {
     streamToLeader: (requests, context) => streamToLeader(node, requests, context),
     streamBroadcast: (requests, context) => streamBroadcast(node, requests, context),

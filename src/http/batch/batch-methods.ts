@@ -7,6 +7,7 @@ import type { BatchSizes } from "../../node/batch-sizes.ts";
 import { decodeFast, encodeFast, type MessageFields } from "../../rpc/plain-codec.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
+import type { RevocableCalls } from "../access/revocable-calls.ts";
 import type { CallContext } from "../connect/call-context.ts";
 import {
   CallBatch,
@@ -51,6 +52,7 @@ export function batchKinds(
   routes: readonly PeerRoute[],
   sizes: BatchSizes,
   options: Pick<BatchKind, "clock" | "logger" | "timeoutMs">,
+  revocable: RevocableCalls | null = null,
 ): ReadonlyMap<DescMethod, BatchKind> {
   const deadlines = new Deadlines(options.clock);
   const carry = (method: DescMethod): [string, CarriedMethod] => {
@@ -60,10 +62,9 @@ export function batchKinds(
   return new Map(
     BATCH_METHODS.map(({ name, method, carries }) => {
       const carried = new Map(carries.map(carry));
-      return [
-        method,
-        { ...options, carried, deadlines, sizes: sizes[name], isReadOnly: name === "reads" },
-      ];
+      const checkAccess = revocable?.checkAccess.bind(revocable, method);
+      const own = { carried, checkAccess, sizes: sizes[name], isReadOnly: name === "reads" };
+      return [method, { ...options, ...own, deadlines }];
     }),
   );
 }
@@ -84,6 +85,7 @@ export async function* batchResults(
 ): AsyncIterable<{ results: ResultInBatch[] }> {
   // `CallRunner` reports the signal's reason if the node's stop or the deadline has aborted it.
   if (context.signal.aborted) throw new HedgerowError("canceled", "the caller left");
+  kind.checkAccess?.(context.requestHeader);
   const reply = replyReservationOf(context);
   const batch = new CallBatch(kind, { calls, timeoutMs: context.timeoutMs(), reply });
   // The context's signal would also cancel the calls when the node stops. `openCall` creates all contexts.

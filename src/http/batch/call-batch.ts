@@ -47,6 +47,8 @@ export interface BatchKind {
   readonly isReadOnly: boolean;
   /** Timeout of a call without its own. */
   readonly timeoutMs: number;
+  /** Throws if the token has lost its permission while the request was arriving. Absent without tokens. */
+  readonly checkAccess?: ((headers: Headers) => void) | undefined;
   readonly deadlines: Deadlines;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -80,6 +80,7 @@ async function serve(
     const timeoutMs = timeoutOf({ protocol: "connect", headers });
     const body = await readBytes(request, kind.clock, HEADER_BYTES + maxBytes, shutdown, meter);
     if (signal.aborted) throw new HedgerowError("canceled", "the caller left");
+    kind.checkAccess?.(headers);
     batch = new CallBatch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
   } catch (error) {
     meter?.release();

@@ -1,10 +1,14 @@
 // Calls that are in progress when their token loses its permission.
 import { expect, test } from "bun:test";
+import { create, toBinary } from "@bufbuild/protobuf";
 import { ConnectError } from "@connectrpc/connect";
 import { connect } from "../../../src/client/node.ts";
+import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
+import { RevocableCalls } from "../../../src/http/access/revocable-calls.ts";
 import { createClientApi } from "../../../src/http/api/client-api.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
+import { envelope } from "../../../src/rpc/envelopes.ts";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { atEnd } from "../../kit/at-end.ts";
@@ -133,21 +137,48 @@ test.each(PROTOCOLS)(
   },
 );
 
-test("a request whose token is removed before its body arrives has no effect", async () => {
-  const { node, app, list } = await startNode();
-  const isRead = Promise.withResolvers<ReadableStreamDefaultController>();
-  const body = new ReadableStream({ pull: isRead.resolve }, { highWaterMark: 0 });
-  const response = app.fetch(
-    new Request("http://127.0.0.1/hedgerow.v1.HedgerowService/Put", {
-      method: "POST",
-      headers: { ...WITH_A.headers, "content-type": "application/json" },
-      body,
-    }),
-  );
-  const controller = await isRead.promise;
-  list([B]);
-  controller.enqueue(Buffer.from('{"key":"k","value":"v"}'));
-  controller.close();
-  expect((await response).status).toBe(401);
-  expect(await node.getEntry("k")).toBeUndefined();
+const PUT = { key: "k", value: "v" };
+const { put, batchWrites, writeStream } = HedgerowService.method;
+const BATCH = create(batchWrites.input, {
+  calls: [{ method: put.name, request: toBinary(put.input, create(put.input, PUT)) }],
+});
+const BATCH_BYTES = envelope(toBinary(batchWrites.input, BATCH));
+
+test.each([
+  [put.name, "application/json", Buffer.from(JSON.stringify(PUT))],
+  [batchWrites.name, "application/connect+proto", BATCH_BYTES],
+  [batchWrites.name, "application/grpc-web+proto", BATCH_BYTES],
+])(
+  "a request whose token is removed before its body arrives has no effect (%s, %s)",
+  async (method, contentType, bytes) => {
+    const { node, app, list } = await startNode();
+    const isRead = Promise.withResolvers<ReadableStreamDefaultController>();
+    const body = new ReadableStream({ pull: isRead.resolve }, { highWaterMark: 0 });
+    const response = app.fetch(
+      new Request(`http://127.0.0.1/${HedgerowService.typeName}/${method}`, {
+        method: "POST",
+        headers: { ...WITH_A.headers, "content-type": contentType },
+        body,
+      }),
+    );
+    const controller = await isRead.promise;
+    list([B]);
+    controller.enqueue(bytes);
+    controller.close();
+    expect(await (await response).text()).toMatch(/unauthenticated|grpc-status: 16/);
+    expect(await node.getEntry("k")).toBeUndefined();
+  },
+);
+
+test("a guarded route can still free its request's memory, and respond to a dropped request", async () => {
+  let releases = 0;
+  const route = new RevocableCalls(changingTokens().tokens).guard({
+    method: writeStream,
+    handle: async (_, call) => call.releaseRequest?.(),
+    handleDropped: async () => "deferred",
+  });
+  const headers = new Headers(WITH_A.headers);
+  const call = { timeoutMs: 1_000, headers, releaseRequest: () => void releases++ };
+  await route.handle({}, call);
+  expect([releases, await route.handleDropped?.(call)]).toEqual([1, "deferred"]);
 });

@@ -100,6 +100,7 @@ func TestMessageThatIsNoValidCallIsRefused(t *testing.T) {
 		`{"Method":"echo","args":[1]}`:       `invalid_call: the message has no string in the field "method"`,
 		`{"method":null}`:                    `invalid_call: the message has no string in the field "method"`,
 		`{"method":"echo","args":{"a":1}}`:   `invalid_call: the message has no list in the field "args"`,
+		`{"method":"echo","Args":[1]}`:       `invalid_call: the message has no list in the field "args"`,
 		`{"method":"echo"}`:                  "wrong number of arguments: give 1, not 0",
 		`{"method":"echo","args":[1,2]}`:     "wrong number of arguments: give 1, not 2",
 		`{"method":"Echo","args":[1]}`:       `unknown_method: "tallies/offline" has no method "Echo": call one of echo`,

@@ -4,7 +4,7 @@ import type { KeyStep } from "../api/key-states.ts";
 import { HedgerowError, Rejected } from "../errors.ts";
 import { ArgumentChecker, INVALID_CALL, ResultChecker, UNKNOWN_METHOD } from "./actor-arguments.ts";
 import type { MessageHandler } from "./checked-key-state.ts";
-import { checkIntegers, faithfulJson, parseJsonObject } from "./faithful-json.ts";
+import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
@@ -58,13 +58,19 @@ function decodeCall(data: Uint8Array): { method: string; args: readonly unknown[
   const text = textOrNull(data);
   const call = text === null ? null : parseJsonObject(text);
   const method = call?.method;
-  const args = call?.args === undefined ? NO_ARGUMENTS : call.args;
+  const args = call === null ? null : argumentsOf(call);
   if (text === null || typeof method !== "string" || !Array.isArray(args)) {
     const fix = 'send JSON such as {"method":"add","args":[1]}';
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
   }
   if (args.some(mayBeRounded)) checkIntegers(text, call, invalidCallError, "args");
   return { method, args };
+}
+
+/** Null if the call has them under a name such as "Args", which would leave each optional parameter undefined. */
+function argumentsOf(call: JsonFields): unknown {
+  if (call.args !== undefined) return call.args;
+  return Object.keys(call).some((name) => name.toLowerCase() === "args") ? null : NO_ARGUMENTS;
 }
 
 /** Spares most calls the search of their text. */

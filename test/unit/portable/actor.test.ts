@@ -63,7 +63,8 @@ test.each([
 
 test("a message that is no call, or no UTF-8, is an invalid call", async () => {
   const latin = Buffer.from('{"method":"all","args":["é",1,1,true]}', "latin1");
-  for (const message of ["", "quiet", "null", "[]", '{"method":1}', latin])
+  const misnamed = '{"method":"quiet","Args":[1]}';
+  for (const message of ["", "quiet", "null", "[]", '{"method":1}', misnamed, latin])
     expect(await failureOf(send(message))).toMatchObject({ code: "hedgerow.invalid_call" });
 });
 

@@ -2,6 +2,8 @@ package statejson
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -29,7 +31,7 @@ func ParseCall(message []byte) (method string, args []Raw, err error) {
 	switch {
 	case name == nil || name.text[0] != '"':
 		return "", nil, errors.New(`has no string in the field "method"`)
-	case list == nil:
+	case list == nil && !slices.ContainsFunc(call.members, isNamedArgs):
 	case !list.isList():
 		return "", nil, errors.New(`has no list in the field "args"`)
 	default:
@@ -40,6 +42,9 @@ func ParseCall(message []byte) (method string, args []Raw, err error) {
 	}
 	return unquote(name.text), args, nil
 }
+
+// isNamedArgs also matches "Args", whose arguments would otherwise leave each pointer nil.
+func isNamedArgs(member *node) bool { return strings.EqualFold(member.name, "args") }
 
 // ParseReply reads an empty reply as null. Its error continues a sentence about the reply.
 func ParseReply(reply []byte) (Raw, error) {

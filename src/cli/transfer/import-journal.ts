@@ -3,7 +3,7 @@ import type { HedgerowClient } from "../client.ts";
 import { KeySpool, type SpooledKey } from "./key-spool.ts";
 import { listPages } from "./read-cluster-keys.ts";
 
-/** All releases let a client write the rows of schedules, and hide them from lists, watches and exports. */
+/** All releases with transactions let a client write the rows of schedules, and hide them from lists, watches and exports. */
 const JOURNAL_ROWS = `${SCHEDULE_ROWS}imported/`;
 /** Name of the row that marks a round as complete. */
 const END = "end";

@@ -93,7 +93,7 @@ export class KeyImporter {
     }
   }
 
-  /** An alarm belongs to the state in the input. It would ring for another one. */
+  /** An alarm belongs to the state in the input. It must not fire for another state. */
   async #withoutStaleAlarms(batch: readonly SpooledKey[], kept: KeySpool): Promise<SpooledKey[]> {
     const isStale = ({ key }: SpooledKey) =>
       key.startsWith(ALARM_ROWS) && kept.has(key.slice(ALARM_ROWS.length));

@@ -154,5 +154,8 @@ func (h ActorHandle[T]) decode(states *stateType[T], entry Entry) (state T, err 
 		return state, failure
 	}
 	callerWarnings(h).warn(unreadFieldWarning, h.actor.Prefix, h.key, loaded.Undeclared()...)
+	for _, each := range loaded.Misreadings() {
+		callerWarnings(h).warn(each.Warning, h.actor.Prefix, h.key, each.Path)
+	}
 	return *loaded.State, nil
 }

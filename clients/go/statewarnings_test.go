@@ -122,6 +122,24 @@ func TestUnknownFieldGetsOneWarningInEachVersion(t *testing.T) {
 	expect(t, logOfTwoSteps(t, handlers, `{"__hedgerow_version":2,`+fields).count("Version and Migrate"), 2)
 }
 
+func TestStoredValueThatTheTypeMisreadsGetsOneWarning(t *testing.T) {
+	type state struct {
+		Count  int
+		Pair   [2]int
+		Weight float32
+		Names  []string
+		ByID   map[int]int
+	}
+	for stored, field := range map[string]string{
+		`{"Count":null}`: "Count", `{"Pair":[1]}`: "Pair", `{"Weight":16777217.5}`: "Weight",
+		`{"Names":["\ud83d"]}`: "Names.*", `{"ByID":{"7":1,"07":2}}`: "ByID",
+	} {
+		logged := logOfTwoSteps(t, stepping(func(*state) {}), stored)
+		expect(t, []int{logged.count("\n"), logged.count("reads as another"), logged.count("field=" + field)}, "[1 1 1]")
+	}
+	expect(t, logOfTwoSteps(t, stepping(func(*state) {}), `{"Weight":0.1,"Names":null}`).count("\n"), 0)
+}
+
 func TestWarningsOfOnePrefixAreBounded(t *testing.T) {
 	fields := map[string]int{}
 	for i := range 300 {

@@ -34,6 +34,7 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 		return nil, nil, errors.New(failure.Message)
 	}
 	defer r.warnings.warn(unknownFieldWarning, "", delivery.Key, loaded.Undeclared()...) // after the warning of a loss
+	r.warnings.warnOfAlterations(delivery.Key, loaded.Misreadings())
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
 	}

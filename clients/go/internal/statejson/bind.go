@@ -3,10 +3,15 @@ package statejson
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"strconv"
+	"strings"
 )
 
 const storedFix = "put a valid state, or delete the key"
+
+// Python writes 3.0 for a number that other languages write as 3. With more digits, a float may have been rounded.
+var wholeFloat = regexp.MustCompile(`^-?\d{1,15}\.0$`)
 
 // binding is a way to give the members of an object to the fields of a struct.
 type binding int
@@ -39,6 +44,8 @@ func (b binding) bind(n *node, t reflect.Type) (known string, found *misfit) {
 		return b.bindElements(n, t.Elem())
 	case (kind == reflect.Float32 || kind == reflect.Float64) && isRoundedByFloat(n.unquoted()):
 		return "", &misfit{what: "an integer that a float would round", fix: "give the field the type int64 or json.Number"}
+	case reflect.Int <= kind && kind <= reflect.Uint64 && wholeFloat.MatchString(n.text):
+		return strings.TrimSuffix(n.text, ".0"), nil
 	}
 	return n.text, nil
 }

@@ -69,6 +69,16 @@ func (l Loaded[T]) Undeclared() []string {
 	return appendUndeclared(nil, l.stored, "")
 }
 
+// Misreadings returns the stored values that State has as other values. They stay stored until a step changes them.
+func (l Loaded[T]) Misreadings() []Alteration {
+	if l.stored == nil {
+		return nil
+	}
+	received := reception{role: storedState}
+	received.check(l.stored, make([]string, 0, 8)) // it refuses nothing in this role
+	return received.alterations
+}
+
 // Change is the result of a step that has changed its state.
 type Change struct {
 	// The JSON to store.

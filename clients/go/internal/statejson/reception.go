@@ -9,25 +9,27 @@ import (
 	"unicode/utf16"
 )
 
-// Role says whether a received value is an argument or a result. A doubtful argument is refused, since nothing has
-// happened yet. A doubtful result gets a warning, since its step is stored.
+// Role says what a received value is. A doubtful argument is refused, since nothing has happened yet. A doubtful result
+// gets a warning, since its step is stored. A stored state gets only warnings, since its key must keep working.
 type Role int
 
 const (
 	Argument Role = iota
 	Result
+	storedState
 )
 
 const (
 	droppedField = "a received value has a field that its type lacks, so the field is dropped: add it to the type, or correct its name"
 	lostDigits   = "a received number has more digits than its type holds, so it is rounded: use float64 or json.Number"
 	lostHalfPair = "a received string has half of a surrogate pair, which becomes U+FFFD: send whole characters"
+	misreadValue = "a stored state has a value that its type reads as another, such as null for a number or too short a list: correct the type or the state"
 
 	// Maximum alterations of one received value. Unknown names may be data, so their number has no other limit.
 	maxAlterations = 100
 )
 
-// reception follows bind, and finds what encoding/json would change in an argument or result without an error.
+// reception follows bind, and finds what encoding/json would change in a received value without an error.
 type reception struct {
 	role        Role
 	alterations []Alteration
@@ -38,14 +40,14 @@ func (r *reception) check(n *node, names []string) *misfit {
 	t := withoutPointers(n.typ)
 	switch {
 	case n.unquoted() == "null" && !takesNull(n.typ):
-		return &misfit{what: fmt.Sprintf("null, which does not fit the type %v,", n.typ)}
+		return r.refuse(names, fmt.Sprintf("null, which does not fit the type %v,", n.typ))
 	case !n.hasBoundParts:
 		return r.checkScalars(n, t, names)
 	case t.Kind() == reflect.Array && len(n.elements) < t.Len():
-		return &misfit{what: fmt.Sprintf("fewer than %d elements", t.Len())}
+		return r.refuse(names, fmt.Sprintf("fewer than %d elements", t.Len()))
 	case t.Kind() == reflect.Map && (t.Key().Kind() != reflect.String || decodesItself(t.Key())):
 		if count, err := countKeys(t, n.members...); err == nil && count < len(n.members) {
-			return &misfit{what: fmt.Sprintf("two names for one key of the type %v", t.Key())}
+			return r.refuse(names, fmt.Sprintf("two names for one key of the type %v", t.Key()))
 		}
 	}
 	for _, member := range n.members {
@@ -58,6 +60,14 @@ func (r *reception) check(n *node, names []string) *misfit {
 			return found.under(strconv.Itoa(i))
 		}
 	}
+	return nil
+}
+
+func (r *reception) refuse(names []string, what string) *misfit {
+	if r.role != storedState {
+		return &misfit{what: what}
+	}
+	r.note(names, misreadValue)
 	return nil
 }
 
@@ -76,7 +86,9 @@ func (r *reception) checkMember(object, member *node, names []string) *misfit {
 			return &misfit{what: fmt.Sprintf("another spelling of %q", meant.name), fix: "spell both alike, in Go with a tag"}
 		}
 	}
-	r.note(append(names, member.name), droppedField)
+	if r.role != storedState { // a state keeps its unknown fields
+		r.note(append(names, member.name), droppedField)
+	}
 	return nil
 }
 
@@ -162,6 +174,9 @@ func hexRune(text string) rune {
 }
 
 func (r *reception) note(names []string, warning string) {
+	if r.role == storedState {
+		warning = misreadValue
+	}
 	if len(r.alterations) < maxAlterations {
 		r.alterations = appendOnce(r.alterations, names, warning)
 	}

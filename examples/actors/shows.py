@@ -1,4 +1,4 @@
-"""Version 2 of an actor, which has renamed its field `revenue` to `takings`. Needs `hedgerow dev`."""
+"""Version 2 of an actor: its field `revenue` is now `takings`, and `sell` has a new parameter. Needs `hedgerow dev`."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -7,7 +7,7 @@ import hedgerow
 
 
 def migrate(show: dict[str, Any], stored_version: int) -> dict[str, Any]:
-    if stored_version < 2:
+    if stored_version < 2 and "revenue" in show:  # a state may be older than the field
         show["takings"] = show.pop("revenue")
     return show
 
@@ -18,8 +18,8 @@ class Show:
     takings: int = 0
 
     @hedgerow.method
-    def sell(self, step: hedgerow.Step, cents: int) -> int:
-        self.takings += cents
+    def sell(self, step: hedgerow.Step, cents: int, seats: int = 1) -> int:
+        self.takings += cents * seats
         return self.takings
 
 

@@ -1,6 +1,6 @@
 // The programs of the guide on durable actors.
 import { expect, test } from "bun:test";
-import { cp } from "node:fs/promises";
+import { cp, mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, textOf } from "../../../src/client/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
@@ -178,12 +178,35 @@ testProgram(PAGE, "rate limit", "admits the limit, and cleans up", async (page) 
   expect(await admit()).toBe("admitted");
 });
 
-testProgram(PAGE, "shows", "a state of version 1 keeps its sum", async (page) => {
-  const { cluster, call, read } = await startPod(page, "shows/");
-  await cluster.put("shows/7", JSON.stringify({ revenue: 500 }));
-  expect(await call("shows/7", "sell", 20)).toBe(520);
-  expect(await read("shows/7")).toEqual({ __hedgerow_version: 2, takings: 520 });
-});
+testProgram(
+  PAGE,
+  "shows",
+  "takes any state of version 1 and both signatures, and version 3 is the way back",
+  async (page) => {
+    await mkdir(join(page.folder, "node_modules"), { recursive: true });
+    await symlink(join(ROOT, "node_modules/zod"), join(page.folder, "node_modules/zod"));
+    const { url } = await serve(page.folder, ["--state-prefix", "shows/"]);
+    const { cluster, call, read } = clientOf(url);
+    const states = { sold: { revenue: 500 }, empty: {}, idle: { revenue: 7 } };
+    for (const [id, state] of Object.entries(states))
+      await cluster.put(`shows/${id}`, JSON.stringify(state));
+
+    const second = await page.start({ url });
+    expect(await call("shows/sold", "sell", 20, 2)).toBe(540);
+    expect(await call("shows/empty", "sell", 20)).toBe(20);
+    expect(await read("shows/sold")).toEqual({ __hedgerow_version: 2, takings: 540 });
+    second.child.kill("SIGTERM");
+    await second.ended();
+
+    await page.start({ name: "shows undone", url });
+    expect(await call("shows/sold", "sell", 1)).toBe(541);
+    expect(await call("shows/idle", "sell", 1)).toBe(8);
+    expect(await read("shows/sold")).toEqual({ __hedgerow_version: 3, revenue: 541 });
+    expect(await failureOf(call("shows/sold", "sell", 20, 2))).toMatchObject({
+      rejection: { code: "hedgerow.invalid_call" },
+    });
+  },
+);
 
 testProgram(PAGE, "two clusters", "each service serves all its keys", async (page) => {
   await copyAuction(page);

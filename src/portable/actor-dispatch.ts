@@ -3,7 +3,7 @@ import type { ActorMethods } from "../api/actors.ts";
 import type { KeyStep } from "../api/key-states.ts";
 import { HedgerowError, Rejected } from "../errors.ts";
 import { ArgumentChecker, INVALID_CALL, ResultChecker, UNKNOWN_METHOD } from "./actor-arguments.ts";
-import type { MessageHandler } from "./checked-key-state.ts";
+import type { StateMessageHandler } from "./checked-key-state.ts";
 import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
 
@@ -18,7 +18,7 @@ type MethodRunner = (
 ) => string | Promise<string>;
 
 /** The handler that calls these methods. It makes no promise unless a method or a schema does. */
-export function dispatcherOf(methods: ActorMethods<object>): MessageHandler {
+export function dispatcherOf(methods: ActorMethods<object>): StateMessageHandler {
   const byName = new Map(
     Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]),
   );

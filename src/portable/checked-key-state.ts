@@ -23,7 +23,7 @@ export const STATE_OPTIONS: readonly string[] = [
 ];
 
 /** The program's `onMessage`, or the dispatcher of an actor's methods. */
-export type MessageHandler = (
+export type StateMessageHandler = (
   state: object,
   data: Uint8Array,
   step: KeyStep,
@@ -32,7 +32,7 @@ export type MessageHandler = (
 
 export interface CheckedKeyState {
   readonly handlers: KeyState<object>;
-  readonly handleMessage: MessageHandler;
+  readonly handleMessage: StateMessageHandler;
   readonly json: StateJson;
   /** Null without `onAlarm`. */
   readonly alarmTimeoutMs: number | null;
@@ -54,7 +54,7 @@ export function checkedKeyState(
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
-  const handleMessage: MessageHandler = (state, data, step) =>
+  const handleMessage: StateMessageHandler = (state, data, step) =>
     handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)

@@ -25,7 +25,7 @@ const SLOW_UNITS = [
 const NOT_QUICK = [
   ...SLOW_UNITS,
   "test/**/{emulator,long,postgres,slow}/",
-  "test/{client-rules,fuzz,interop,pods,process,release}/",
+  "test/{client-rules,fuzz,interop,pods,process,release,values}/",
   "test/repo/{docs,package}/",
 ];
 
@@ -205,7 +205,7 @@ export const GATE = {
       "test/process/releases/data.test.ts",
       "test/repo/docs/owners.test.ts",
       "test/unit/client/slow/",
-      "test/{interop,process,client-rules}/**",
+      "test/{interop,process,client-rules,values}/**",
       "test/repo/{docs,package}/**",
       "test/**/{postgres,emulator,slow}/**",
     ],
@@ -315,6 +315,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       ...inFolder("process", "releases/*", "released-holds"),
       ...OLDER_NODES,
       ...inFolder("repo/package", "released", "types"),
+      "test/values/values.test.ts",
       "test/unit/node/slow/released.test.ts",
     ],
     lanes: 3,

@@ -13,6 +13,7 @@ const OTHER_TESTS: Readonly<Record<string, string>> = {
   'clients/go/README.md, "lock"': "test/interop/go-client.test.ts",
   'docs/guide/actors.md, "auctioneer"': "test/repo/docs/actors.test.ts",
   'docs/guide/actors.md, "bidder"': "test/repo/docs/actors.test.ts",
+  'docs/guide/actors.md, "shows undone"': "test/repo/docs/actors.test.ts",
   'docs/guide/sidecar.md, "service"': "test/process/sidecar.test.ts",
   'docs/guide/testing.md, "alarms"': "test/interop/test-nodes.test.ts",
   'docs/guide/testing.md, "lost leadership"': "test/interop/test-nodes.test.ts",

@@ -135,3 +135,13 @@ def test_a_value_that_the_constructor_always_overwrites_causes_no_write() -> Non
 
     (key := key_of(Stamped, "{}")).send("")
     assert key._stored == "{}"
+
+
+@pytest.mark.parametrize(("make_id", "is_stored"), [(lambda: uuid4().hex, True), (lambda: "fixed", False)])
+def test_a_migrated_value_is_stored_only_if_it_would_differ_next_time(
+    make_id: Callable[[], str], is_stored: bool
+) -> None:
+    handlers = hedgerow.KeyState(dict, on_message=read, version=2, migrate=lambda state, _: state | {"id": make_id()})
+    key = OfflineKey(handlers, state=STORED)
+    assert key.send(b"") == key.send(b"")
+    assert (key._stored != STORED) == is_stored

@@ -96,7 +96,7 @@ class StateJson:
                 return None
             # Equal trees may differ, by the order of a dict, or by True in the place of 1.
             is_unchanged = after == loaded.before and text == self._text_to_store(loaded.before)
-            if is_unchanged and not self._has_varying_default(loaded):
+            if is_unchanged and not (self._has_varying_default(loaded) or self._has_varying_migration(key, loaded)):
                 return None
             if loaded.before is not loaded.stored and restore_integers(loaded.stored, loaded.before, after):
                 text = self._text_to_store(after)
@@ -121,6 +121,12 @@ class StateJson:
     def _has_varying_default(self, loaded: LoadedState) -> bool:
         """False for a key without a state, and for a state that was stored whole."""
         return bool(loaded.objects) and has_varying_default(self._converter, loaded.value, loaded.stored, loaded.before)
+
+    def _has_varying_migration(self, key: str, loaded: LoadedState) -> bool:
+        """Whether `migrate` gives another result the second time, as with a random id."""
+        if loaded.text is None or self.versions.version == 1:
+            return False
+        return self.versions.to_current(key, parse_object(loaded.text)) != loaded.stored
 
     def _with_unknown_fields(
         self, key: str, loaded: LoadedState, after: dict[str, Any], warnings: FieldWarnings

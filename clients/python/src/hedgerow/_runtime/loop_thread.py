@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import inspect
+import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, ExitStack, contextmanager, suppress
 from queue import SimpleQueue
@@ -15,6 +16,17 @@ from .program_exit import ends_program
 from .threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
 
 Result = TypeVar("Result")
+
+_MAX_POLLS_PER_SECOND = 100
+"""Of all waiting threads together, such as those of a thousand idle streams."""
+_waits: set[object] = set()
+
+
+def _poll_interval() -> float:
+    """Only the main thread runs signal handlers. Another must wake for an exception that a time limit raises in it."""
+    if threading.current_thread() is threading.main_thread():
+        return SIGNAL_POLL
+    return max(SIGNAL_POLL, len(_waits) / _MAX_POLLS_PER_SECOND)
 
 
 class LoopThread:
@@ -39,13 +51,14 @@ class LoopThread:
         with self._accepting(call) as loop:
             future = asyncio.run_coroutine_threadsafe(call, loop)
         try:
+            _waits.add(future)
             if has_greenlets():
                 done = Latch()
                 future.add_done_callback(lambda _: done.set())
                 done.wait()
             while not future.done():
                 with suppress(TimeoutError):
-                    future.exception(SIGNAL_POLL)
+                    future.exception(_poll_interval())
             return future.result()
         except concurrent.futures.CancelledError:
             raise closed_error() from None
@@ -54,6 +67,8 @@ class LoopThread:
                 if self._accepts_calls:
                     future.cancel()
             raise
+        finally:
+            _waits.discard(future)
 
     def run_function(self, function: Callable[[], Result]) -> Result:
         """Calls a plain function on the loop, and waits for the result."""

@@ -65,7 +65,10 @@ export class FanOut {
 
   #add(source: InputIterator, message: Message): void {
     this.#reading = false;
-    if (this.#source === null) return this.options.onLateMessage?.();
+    if (this.#source === null) {
+      this.options.onLateMessage?.();
+      return;
+    }
     try {
       const copy = copyOf(message);
       for (const branch of this.branches) branch.add(copy);

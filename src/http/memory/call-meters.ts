@@ -97,7 +97,10 @@ export class CallMeter implements BodyMeter {
 
   /** An open stream is not refused, since its earlier messages have had their effect. */
   countBody(length: number): void {
-    if (this.#batch !== null) return this.#batch.countBody(length);
+    if (this.#batch !== null) {
+      this.#batch.countBody(length);
+      return;
+    }
     if (this.#bulk !== null) {
       this.memory.countBulk(COPIES * length - this.#bulk.requestBytes);
       this.#bulk.requestBytes = COPIES * length;

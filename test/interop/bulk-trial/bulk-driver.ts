@@ -41,8 +41,13 @@ export class BulkDriver {
     url: string,
     command?: readonly string[],
   ): Promise<BulkDriver> {
-    command ??= await (commands[language] ??= BULK_DRIVERS[language]());
-    const process = startProcess([url, FILLING], tmpdir(), {}, command);
+    if (command === undefined) commands[language] ??= BULK_DRIVERS[language]();
+    const process = startProcess(
+      [url, FILLING],
+      tmpdir(),
+      {},
+      command ?? (await commands[language]),
+    );
     return new BulkDriver(language, process);
   }
 

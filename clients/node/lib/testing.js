@@ -792,7 +792,7 @@ function decodeCall(data) {
   const text = textOrNull(data);
   const call = text === null ? null : parseJsonObject(text);
   const method = call?.method;
-  const args = call?.args === undefined ? NO_ARGUMENTS : call.args;
+  const args = call === null ? null : argumentsOf(call);
   if (text === null || typeof method !== "string" || !Array.isArray(args)) {
     const fix = 'send JSON such as {"method":"add","args":[1]}';
     throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
@@ -800,6 +800,11 @@ function decodeCall(data) {
   if (args.some(mayBeRounded))
     checkIntegers(text, call, invalidCallError, "args");
   return { method, args };
+}
+function argumentsOf(call) {
+  if (call.args !== undefined)
+    return call.args;
+  return Object.keys(call).some((name) => name.toLowerCase() === "args") ? null : NO_ARGUMENTS;
 }
 function mayBeRounded(value) {
   return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";

@@ -17,7 +17,9 @@ export function directWriteError(key: string, code: "moved" | "conflict" = "move
 /** The error for a handler whose process has ended, or whose connection broke. */
 export function noResultError(key: string): HedgerowError {
   const problem = `the step of ${JSON.stringify(key)} ended without a result, and nothing was stored`;
-  return new HedgerowError("handler_failed", `${problem}: see the log of the service`);
+  const fix =
+    "see in the service's log and restarts whether it crashed, was killed or lost its node";
+  return new HedgerowError("handler_failed", `${problem}: ${fix}`);
 }
 
 const CRASH_PROBLEM = "the alarm's handler has exited, or has failed as its process ended";

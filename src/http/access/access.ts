@@ -120,7 +120,9 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
 ]);
 
 const BEARER = /^bearer +([\w.~+/-]+=*)$/i;
-const FIX =
+const INVALID_TOKEN_FIX =
+  "use a token that the node lists now, since this one may be mistyped or removed";
+const NO_TOKEN_FIX =
   "send the header Authorization: Bearer TOKEN, give the client a token, or give the command line a --token-file";
 
 /**
@@ -136,7 +138,8 @@ export function accessRefusal(
   const token = bearerToken(authorization);
   if (token === null) return unauthenticatedError("the Authorization header has no bearer token");
   const permission = tokens.permissionOf(token);
-  if (permission === null) return unauthenticatedError("the token is invalid at this node");
+  if (permission === null)
+    return unauthenticatedError("the token is invalid at this node", INVALID_TOKEN_FIX);
   if (permission === "write" || permissionFor(path) === "read") return null;
   return new HedgerowError(
     "forbidden",
@@ -157,6 +160,6 @@ export function permissionFor(path: string): Permission {
   return READ_PATHS.has(path) || REFLECTION.test(path) ? "read" : "write";
 }
 
-function unauthenticatedError(problem: string): HedgerowError {
-  return new HedgerowError("unauthenticated", `${problem}: ${FIX}`);
+function unauthenticatedError(problem: string, fix = NO_TOKEN_FIX): HedgerowError {
+  return new HedgerowError("unauthenticated", `${problem}: ${fix}`);
 }

@@ -100,9 +100,13 @@ describe("accessRefusal", () => {
   });
 
   test("a refusal is one line with the fix, without the token", () => {
-    for (const authorization of [null, "Bearer not-the-token-at-all", `Bearer ${RO}`]) {
+    for (const [authorization, fix] of [
+      [null, "send the header Authorization"],
+      ["Bearer not-the-token-at-all", "use a token that the node lists now"],
+      [`Bearer ${RO}`, "use one that"],
+    ] as const) {
       const message = accessRefusal(tokens, { path: "/put", authorization })?.message ?? "";
-      expect(message).toMatch(/^[^\n]+: (send the header Authorization|use one that)[^\n]+$/);
+      expect(message).toMatch(new RegExp(`^[^\\n]+: ${fix}[^\\n]+$`));
       expect(message).not.toContain("not-the-token-at-all");
       expect(message).not.toContain(RO);
     }

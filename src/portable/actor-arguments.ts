@@ -8,7 +8,7 @@ import type {
 import { Rejected, usageError } from "../errors.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
 import { type DroppedField, DroppedFieldFinder, type Validate } from "./dropped-fields.ts";
-import { type Path, quotePath } from "./faithful-json.ts";
+import { type JsonFields, type Path, quotePath } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
 
 /** The reserved codes of rejections, which a caller's handle turns into errors. */
@@ -16,6 +16,11 @@ export const INVALID_CALL = "hedgerow.invalid_call";
 export const UNKNOWN_METHOD = "hedgerow.unknown_method";
 
 const TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+
+/** A Standard Schema tells the expected type only in its message. */
+const EXPECTS_CONTAINER = /\b(array|tuple|record|object)\b/i;
+const NIL_FIX =
+  "send an empty value in place of Go's nil slice, map or pointer, or let the schema take null";
 
 /** The key of a call, and the warnings of its prefix. */
 export interface CallSite {
@@ -115,7 +120,7 @@ export class ArgumentChecker {
     const index = checked.length;
     if (result.issues) {
       if (index >= args.length) throw this.#countError(args);
-      throw this.#argumentError(index, describeIssue(result.issues[0]));
+      throw this.#argumentError(index, describeIssue(result.issues[0], args[index]));
     }
     checked.push(result.value);
     return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
@@ -148,12 +153,12 @@ export class ResultChecker {
     this.#type = declaredType(type);
   }
 
-  /** Takes parsed JSON, and returns it as its schema does. With a `site`, it warns of the fields that the schema drops. */
-  async check(given: unknown, fail: (problem: string) => Error, site?: CallSite): Promise<unknown> {
+  /** Takes parsed JSON, and returns it as its schema does. It warns of the fields that the schema drops. */
+  async check(given: unknown, fail: (problem: string) => Error, site: CallSite): Promise<unknown> {
     const result = await this.#type.validate(given);
-    if (result.issues) throw fail(`does not fit its type${describeIssue(result.issues[0])}`);
-    for (const { path } of (site && (await this.#type.dropped.find(given, result.value))) ?? [])
-      site?.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+    if (result.issues) throw fail(`does not fit its type${describeIssue(result.issues[0], given)}`);
+    for (const { path } of (await this.#type.dropped.find(given, result.value)) ?? [])
+      site.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
     return result.value;
   }
 }
@@ -167,9 +172,12 @@ function describeMistake({ path, intended }: DroppedField): string | null {
   return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
 }
 
-function describeIssue(issue: SchemaIssue | undefined): string {
+function describeIssue(issue: SchemaIssue | undefined, given: unknown): string {
   const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
-  return `${fieldText(path)}: ${issue?.message ?? "its schema refuses it"}`;
+  const problem = issue?.message ?? "its schema refuses it";
+  const value = path.reduce((parent, name) => (parent as JsonFields | null)?.[name], given);
+  const mayBeNil = value === null && EXPECTS_CONTAINER.test(problem);
+  return `${fieldText(path)}: ${problem}${mayBeNil ? `: ${NIL_FIX}` : ""}`;
 }
 
 function fieldText(path: Path): string {

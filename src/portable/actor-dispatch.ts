@@ -2,7 +2,13 @@
 import type { ActorMethods } from "../api/actors.ts";
 import type { KeyStep } from "../api/key-states.ts";
 import { HedgerowError, Rejected } from "../errors.ts";
-import { ArgumentChecker, INVALID_CALL, ResultChecker, UNKNOWN_METHOD } from "./actor-arguments.ts";
+import {
+  ArgumentChecker,
+  type CallSite,
+  INVALID_CALL,
+  ResultChecker,
+  UNKNOWN_METHOD,
+} from "./actor-arguments.ts";
 import type { StateMessageHandler } from "./checked-key-state.ts";
 import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
@@ -36,17 +42,22 @@ function runnerOf(name: string, method: ActorMethods<object>[string]): MethodRun
   const fail = (problem: string) =>
     new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
   const resultChecker = method.result && new ResultChecker(name, method.result);
-  const encode = (result: unknown) => {
+  const encode = (result: unknown, site: CallSite) => {
     const json = faithfulJson(result ?? null, fail);
-    return resultChecker?.check(JSON.parse(json), fail).then(() => json) ?? json;
+    return resultChecker?.check(JSON.parse(json), fail, site).then(() => json) ?? json;
   };
-  const run = (state: object, step: KeyStep, args: readonly unknown[]) => {
+  const run = (state: object, step: KeyStep, args: readonly unknown[], site: CallSite) => {
     const result = method(state, step, ...args);
-    return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
+    return isThenable(result)
+      ? Promise.resolve(result).then((settled) => encode(settled, site))
+      : encode(result, site);
   };
   return (state, step, given, warnings) => {
-    const args = checker.check(given, { key: step.key, warnings });
-    return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
+    const site = { key: step.key, warnings };
+    const args = checker.check(given, site);
+    return Array.isArray(args)
+      ? run(state, step, args, site)
+      : args.then((all) => run(state, step, all, site));
   };
 }
 

@@ -1,16 +1,18 @@
 import type { Logger } from "../observe/logger.ts";
 import { placeOf } from "./dropped-fields.ts";
 import { type Path, pathText } from "./faithful-json.ts";
+import type { ChangedKind } from "./nested-kinds.ts";
 
 /** Maximum fields of one prefix that get each kind of warning. A value may be a map with any names. */
 const MAX_FIELDS = 100;
 
-type Kind = "state" | "replaced" | "call";
+type Kind = "state" | "nested" | "replaced" | "call";
 
 /** The warnings about the fields of one prefix's states, arguments and results. Each field gets one. */
 export class FieldWarnings {
   readonly #warned: Record<Kind, Set<string>> = {
     state: new Set(),
+    nested: new Set(),
     replaced: new Set(),
     call: new Set(),
   };
@@ -22,8 +24,23 @@ export class FieldWarnings {
 
   warnOfUnknownField(key: string, field: string): void {
     if (!this.#isFirst("state", field)) return;
-    const fix = "add it there, or after a rename or removal declare a version and migrate";
+    const fix = "add it there, or after a rename, removal or typo declare a version and migrate";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
+  }
+
+  /** The next step gives no second warning of this field. */
+  warnOfAddedField(key: string, field: string): void {
+    if (!this.#isFirst("state", field)) return;
+    const fix = "correct its name if that is a typo, or add it to the initial state";
+    this.#warn(key, field, `a step stores a field that the initial state lacks: ${fix}`);
+  }
+
+  /** `whole` is such as "a stored state". */
+  warnOfChangedKind(key: string, whole: string, changed: ChangedKind): void {
+    if (!this.#isFirst("nested", changed.place)) return;
+    const problem = `${whole} has ${changed.kind} where the initial state has ${changed.initialKind}`;
+    const fix = "correct the value, or start the field as null";
+    this.#warn(key, pathText(changed.path), `${problem}: ${fix}`);
   }
 
   /** For `list[name] = value`, where `name` is no index. All names of one array count as one field. */

@@ -12,6 +12,7 @@ import {
   quotePath,
 } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
+import { NestedKinds } from "./nested-kinds.ts";
 import { ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
 import {
   newerStateError,
@@ -35,14 +36,14 @@ export type InitialFields = "all" | "required";
 
 /**
  * Decodes and encodes the states of one prefix. Types do not exist at run time, so the initial state stands in for the
- * type: each of its top-level fields keeps its kind of JSON value, or is null.
+ * type: each of its top-level fields keeps its kind of JSON value, or is null. A nested value of another kind gets a warning.
  */
 export class StateJson {
   /** A snapshot, since a handler may put parts of the program's initial object into a state, and change them. */
   readonly #initial: string;
   /** The kinds of the initial state's fields, by name. */
   readonly #kinds: ReadonlyMap<string, string>;
-
+  readonly #nestedKinds: NestedKinds;
   /** The names of the initial state's fields, including those that are undefined. */
   readonly #names: ReadonlySet<string>;
   /** The names of the fields whose initial values look generated. */
@@ -60,6 +61,7 @@ export class StateJson {
     this.#initial = checkedStateJson(what, initial, version);
     const fields = Object.entries(JSON.parse(this.#initial) as JsonFields);
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
+    this.#nestedKinds = new NestedKinds(Object.fromEntries(fields));
     this.#names = new Set(Object.keys(initial));
     this.#generated = fields
       .filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value)))
@@ -90,6 +92,8 @@ export class StateJson {
     if (version < this.version) state = this.#migrated(key, state, version);
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(`${changed}: ${REPAIR_FIX}`);
+    for (const each of this.#nestedKinds.changedIn(state))
+      warnings?.warnOfChangedKind(key, "a stored state", each);
     const isComplete = this.#missingField(state) === undefined;
     // Beside a missing field, an unknown one is the sign of a rename. A caller may declare only the fields that it reads.
     const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
@@ -156,7 +160,18 @@ export class StateJson {
     if (changed !== null) throw fail(`${changed}: keep the field's kind, or start it as null`);
     const text = withVersion(json, this.version);
     checkSize(state, text, fail);
+    if (warnings) this.#warnOfNewState(key, state as JsonFields, warnings);
     return text;
+  }
+
+  #warnOfNewState(key: string, state: JsonFields, warnings: FieldWarnings): void {
+    for (const each of this.#nestedKinds.changedIn(state))
+      warnings.warnOfChangedKind(key, "a step's new state", each);
+    if (this.initialFields !== "all") return;
+    for (const name in state) {
+      if (!this.#names.has(name) && state[name] !== undefined)
+        warnings.warnOfAddedField(key, pathText([name]));
+    }
   }
 
   #missingField(state: JsonFields): string | undefined {

@@ -196,3 +196,20 @@ test("a lone Rejected in an AggregateError stays a rejection, and two errors are
   expect(await failureOf(send('{"method":"lone"}'))).toEqual(new Rejected("sold_out"));
   expect(await failureOf(send('{"method":"two"}'))).toBeInstanceOf(AggregateError);
 });
+
+test("an owner warns once of a result's field that its declared type lacks, and sends it", async () => {
+  const { send, warnings } = stepsOf({ actors: [Till] });
+  const receipt = '{"cents":5,"Tip":1}';
+  for (const _ of [1, 2])
+    expect((await send(`{"method":"pay","args":[${receipt}]}`)).reply).toBe(receipt);
+  const message = expect.stringContaining("the result of pay has a field that its schema drops");
+  expect(warnings).toMatchObject([{ message, field: "Tip" }]);
+});
+
+test("the refusal of null names Go's nil as a cause, but not for a number", async () => {
+  const { call } = ownerOf(z.object({ items: z.array(z.number()) }));
+  const namesNil = { text: expect.stringContaining("nil slice") };
+  expect(await failureOf(call('{"items":null}'))).toMatchObject(namesNil);
+  for (const json of ['{"items":[null]}', '{"items":5}'])
+    expect(await failureOf(call(json))).not.toMatchObject(namesNil);
+});

@@ -31,7 +31,9 @@ async function checkSteps(store: (state: string) => string) {
         if (!HedgerowError.is(error, "handler_failed")) throw error;
       });
       if (first === undefined) return void ends.failed++;
-      if (warnings.length > 0) return void ends.warned++; // the next step's warning of a new field excuses nothing
+      // The warning of a new field, or of another kind of value, excuses nothing.
+      if (warnings.some(({ message }) => `${message}`.includes("not stored")))
+        return void ends.warned++;
       await send('{"method":"read"}', first.state === undefined ? null : store(first.state));
       ends.kept++;
       return isDeepStrictEqual(states[0], states[1]);

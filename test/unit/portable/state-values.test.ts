@@ -1,6 +1,6 @@
 // A step stores the fields that it did not change as they were stored, or there is a warning.
 import { expect, test } from "bun:test";
-import { type KeyState, Rejected } from "../../../src/index.ts";
+import { actor, type KeyState, method, Rejected } from "../../../src/index.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { stepsOf } from "./actor-kit.ts";
 
@@ -91,4 +91,39 @@ test("a rejected step stores no generated value", async () => {
   };
   const { send } = ownerOf(reject, { initial: { id: crypto.randomUUID() } });
   expect(await failureOf(send("", "{}"))).toBeInstanceOf(Rejected);
+});
+
+const NESTED = { order: { qty: 0, note: null, lines: [{ cents: 0 }], pair: ["", 0] } };
+
+test.each<[string, string[]]>([
+  ['{"qty":"2"}', ["order.qty"]],
+  [
+    '{"lines":[{"cents":1},{"cents":"2"},{"cents":"3"}],"qty":true}',
+    ["order.qty", "order.lines.1.cents"],
+  ],
+  ['{"lines":{},"pair":["a","b"]}', ["order.lines", "order.pair.1"]],
+  ['{"qty":null,"note":5,"lines":[],"pair":["a",1,true],"other":1}', []],
+])(
+  "a stored or new order %s warns once of each nested value of another kind",
+  async (order, fields) => {
+    const reader = ownerOf(() => {}, { initial: NESTED });
+    for (const _ of [1, 2]) await reader.send("", `{"order":${order}}`);
+    const writer = ownerOf((state) => (state.order = JSON.parse(order)), { initial: NESTED });
+    await writer.send("");
+    const message = expect.stringContaining("where the initial state has");
+    for (const { warnings } of [reader, writer])
+      expect(warnings).toMatchObject(fields.map((field) => ({ message, field })));
+  },
+);
+
+test("an actor's step that sets an undeclared field gets the only warning, which names a typo", async () => {
+  const hit = method((state: State) => void Object.assign(state, { hitcount: 5, note: "" }));
+  const initial: State = { hitCount: 0, note: undefined };
+  const { send, warnings } = stepsOf({
+    actors: [actor({ prefix: "a/", initial, methods: { hit } })],
+  });
+  const { state } = await send('{"method":"hit"}');
+  expect(warnings).toMatchObject([{ message: expect.stringContaining("typo"), field: "hitcount" }]);
+  await send('{"method":"hit"}', state);
+  expect(warnings).toHaveLength(1);
 });

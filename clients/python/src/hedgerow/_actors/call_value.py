@@ -10,6 +10,8 @@ from .._states.field_warnings import FieldWarnings
 from .._states.json_text import Path, text_of
 from .unset_fields import UnsetFields, unset_fields_of
 
+_NIL_FIX = "send an empty value in place of Go's nil slice, map or pointer, or make the type optional"
+
 
 class CallValue:
     """Its methods raise `MisfitError` and RecursionError."""
@@ -38,7 +40,12 @@ class CallValue:
         decoding = Decoding()
         alterations: list[Alteration] = []
         decoding.alterations = alterations
-        value = self._converter.decode(tree, decoding)
+        try:
+            value = self._converter.decode(tree, decoding)
+        except MisfitError as misfit:
+            if misfit.may_be_nil:
+                misfit.fix = _NIL_FIX
+            raise
         for each in alterations:
             if each.is_misspelled and refuses_misspelling:
                 raise MisfitError(each.problem, *each.path_in(tree), fix=each.fix)

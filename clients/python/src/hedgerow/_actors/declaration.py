@@ -79,7 +79,7 @@ class ActorDeclaration:
             raise HedgerowError("no_handler", error.text_for("this process's actor")) from None
         except ValueError as error:
             raise HedgerowError("handler_failed", str(error)) from error.__cause__
-        self.key_state._json.check_unknown_fields(key, loaded, self._reader_warnings)
+        self.key_state._json.check_stored_fields(key, loaded, self._reader_warnings)
         return loaded.value
 
 

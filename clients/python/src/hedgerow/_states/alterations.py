@@ -1,4 +1,4 @@
-"""The parts of an argument or result that its decoding drops or changes."""
+"""The parts of an argument, result or state that its decoding drops or changes."""
 
 import re
 from collections.abc import Collection, Iterable, Iterator
@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 _MAX_NAME_LENGTH = 100
 _NANOSECONDS = re.compile(r":\d\d[.,]\d{6}0*[1-9]")
+_DATE = re.compile(r"\d{4}-?(\d\d-?\d\d|W\d\d(-?\d)?)")
 
 
 class Alteration(NamedTuple):
@@ -19,6 +20,8 @@ class Alteration(NamedTuple):
     subject: object = None
     """The class and name of the field. Alterations with one problem and subject share a warning."""
     is_misspelled: bool = False
+    is_conversion: bool = False
+    """Whether the value becomes one of another type. Unlike the other parts, it does not stay stored in a state."""
 
     def path_in(self, root: object) -> tuple[object, ...]:
         return (*next(_paths_to(self.tree, root)), *self.path)
@@ -63,6 +66,15 @@ def has_nanoseconds(time: str) -> bool:
 
 def lost_nanoseconds(time: str) -> Alteration:
     return Alteration(time, (), "loses its nanoseconds", "send whole microseconds, in Go with Truncate")
+
+
+def is_date_alone(time: str) -> bool:
+    return _DATE.fullmatch(time) is not None
+
+
+def added_midnight(time: str) -> Alteration:
+    problem = "is a date without a time, and becomes a datetime at midnight"
+    return Alteration(time, (), problem, "give a time with its offset, or declare it as date", is_conversion=True)
 
 
 def _letters_of(name: str) -> str:

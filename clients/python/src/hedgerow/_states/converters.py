@@ -33,6 +33,8 @@ class MisfitError(Exception):
         self.path = path
         self.fix = fix
         """Takes the place of the usual fix for a value that does not fit."""
+        self.may_be_nil = False
+        """Whether the value is null in the place of an array or object, as Go writes nil."""
 
     def inside(self, name: object) -> Self:
         self.path = (name, *self.path)
@@ -52,7 +54,7 @@ class Decoding:
     may_have_defaults = False
     """Whether a field may have got its default. A default may be one object for all keys, such as a module's list."""
     alterations: list[Alteration] | None = None
-    """Collects what an argument or result loses. None for a state, which keeps those parts stored."""
+    """Collects what a received value loses. None for a decoding that only checks an encoding."""
 
 
 class Encoding:
@@ -93,7 +95,9 @@ class Converter(ABC):
         return None
 
     def misfit_error(self, value: object) -> MisfitError:
-        return MisfitError(f"is {'None' if value is None else type(value).__name__}, not {self.name}")
+        misfit = MisfitError(f"is {'None' if value is None else type(value).__name__}, not {self.name}")
+        misfit.may_be_nil = value is None and not self.json_types.isdisjoint((list, dict))
+        return misfit
 
 
 class ScalarConverter(Converter):

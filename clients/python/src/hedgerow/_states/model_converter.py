@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterator
-from datetime import datetime, time, timedelta
+from datetime import datetime, time
 from typing import Any
 
 from .abstract_containers import AbstractContainers
@@ -10,6 +10,7 @@ from .alterations import Alteration, has_nanoseconds, lost_nanoseconds, twin_of,
 from .converters import Decoding, Encoding, MisfitError, is_text_of_float
 from .differences import Difference, differences
 from .json_text import dump_tree
+from .model_conversions import conversion_of
 from .model_errors import model_error
 from .parts import Part, parts_of
 from .record_converters import RecordConverter
@@ -30,11 +31,11 @@ class ModelConverter(RecordConverter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         text = dump_tree(tree)
         model = self._validate(text)
-        if self._dump(model) != text:
+        if (written := self._dump(model)) != text:
             decoding.is_exact, decoding.may_have_defaults = False, True
             if decoding.alterations is not None:
                 for part in parts_of(model, tree):
-                    found = _alterations_of(part)
+                    found = _alterations_of(part, written)
                     decoding.alterations += [each._replace(tree=tree, path=part.path + each.path) for each in found]
         return model
 
@@ -95,15 +96,14 @@ def _is_rounded(number: int, value: float) -> bool:
     return value != number and value == float(number) and not is_text_of_float(number)
 
 
-def _alterations_of(part: Part) -> Iterator[Alteration]:
+def _alterations_of(part: Part, written: str) -> Iterator[Alteration]:
     value, tree, _, record, field = part
     if record is not None:
         yield from _unknown_fields_of(value, tree, record)
     elif isinstance(value, datetime | time) and type(tree) is str and has_nanoseconds(tree):
         yield lost_nanoseconds(tree)._replace(subject=field)
-    elif isinstance(value, timedelta) and type(tree) in (int, float) and tree:
-        fix = 'send a text such as "PT1M30S", since a Duration of Go counts nanoseconds'
-        yield Alteration(tree, (), "is a number, which pydantic reads as seconds", fix, field)
+    elif conversion := conversion_of(part, written):
+        yield conversion
     elif type(value) is float and type(tree) is int and _is_rounded(tree, value):
         yield Alteration(tree, (), "is rounded to a float", "declare it as int", field)
 

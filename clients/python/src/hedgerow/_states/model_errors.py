@@ -8,6 +8,8 @@ from .converters import MisfitError
 from .json_text import Path
 from .record_converters import misspelling_error
 
+_CONTAINER_CHECKS = {f"{kind}_type" for kind in ("list", "tuple", "set", "frozen_set", "dict", "model", "dataclass")}
+
 
 class _Check(NamedTuple):
     type: str
@@ -27,7 +29,9 @@ def model_error(error: ValueError, tree: object) -> MisfitError:
     kind, path, _, given = next(meant, checks[0])
     if kind == "missing" and isinstance(given, dict) and (twin := twin_of(str(path[-1]), given)):
         return misspelling_error(twin, *path)
-    return MisfitError(f"fails pydantic's check {kind!r}", *path)
+    misfit = MisfitError(f"fails pydantic's check {kind!r}", *path)
+    misfit.may_be_nil = given is None and kind in _CONTAINER_CHECKS
+    return misfit
 
 
 def _check_of(error: dict[str, Any], tree: Any) -> _Check:

@@ -3,6 +3,7 @@
 from functools import partial
 from typing import Any, NamedTuple
 
+from .alterations import Alteration
 from .annotations import declaration_error, value_type_of
 from .converters import Decoding, Encoding, MisfitError, is_model
 from .differences import differences_after
@@ -34,6 +35,8 @@ class LoadedState(NamedTuple):
     objects: Objects
     """The objects of `before`. Empty if it equals `stored`, so no field is unknown."""
     may_have_defaults: bool
+    alterations: list[Alteration]
+    """The parts of `stored` that `value` lacks, or has as other values."""
 
 
 class StateJson:
@@ -63,15 +66,17 @@ class StateJson:
         """Decodes a stored state, or for None makes an initial one. Raises ValueError, such as `NewerStateError`."""
         try:
             stored, decoding = {} if text is None else self.versions.to_current(key, parse_object(text)), Decoding()
+            alterations: list[Alteration] = []
+            decoding.alterations = alterations
             value = self._converter.decode(stored, decoding)
             if decoding.may_have_defaults:
                 value = self._converter.decode(self._encode(value, Encoding()), Decoding())
             before = stored if decoding.is_exact else self._encode(value, Encoding())
             objects = {} if before is stored or text is None or before == stored else dict(objects_of(value, before))
-            return LoadedState(value, text, stored, before, objects, decoding.may_have_defaults)
+            return LoadedState(value, text, stored, before, objects, decoding.may_have_defaults, alterations)
         except (MisfitError, RecursionError) as error:
             problem = f"the stored state of {key!r} cannot be read, since {describe(error)}"
-            is_null = isinstance(error, MisfitError) and error.problem.startswith("is None,")
+            is_null = isinstance(error, MisfitError) and (error.may_be_nil or error.problem.startswith("is None,"))
             raise ValueError(f"{problem}: {_NULL_FIX if is_null else fix_of(error, _STORED_FIX)}") from None
 
     def dump(self, key: str, value: object) -> str:
@@ -106,8 +111,11 @@ class StateJson:
             raise _new_state_error(key, error) from None
         return _checked_size(key, after, text)
 
-    def check_unknown_fields(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
-        """Warns of the stored fields that the type lacks."""
+    def check_stored_fields(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
+        """Warns of the stored fields that the type lacks or converts."""
+        for each in loaded.alterations:
+            if each.is_conversion:
+                warnings.warn_of_alteration(f"the state of {key!r}", each, loaded.stored)
         if loaded.objects:
             for field in unknown_fields(loaded.stored, loaded.before):
                 warnings.warn_of_unknown(key, field.path)

@@ -66,7 +66,7 @@ class StepRunner:
         handles_alarm = self._handlers._on_alarm is not None
         step = Step(key, attempt, None if data is None else alarm_time, lost, get_node, handles_alarm, time)
         loaded = self._json.load(key, state)
-        self._json.check_unknown_fields(key, loaded, self._warnings)
+        self._json.check_stored_fields(key, loaded, self._warnings)
         return loaded, step
 
     def _call_handler(self, request: StepRequest, loaded: LoadedState, step: Step[Any]) -> object:

@@ -4,7 +4,7 @@ import re
 from datetime import datetime, time, timedelta, timezone
 from typing import Any
 
-from .alterations import has_nanoseconds, lost_nanoseconds
+from .alterations import added_midnight, has_nanoseconds, is_date_alone, lost_nanoseconds
 from .converters import Decoding, Encoding, MisfitError, ParsedConverter
 
 _DURATION = re.compile(
@@ -23,8 +23,11 @@ class ClockConverter(ParsedConverter):
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         value = super().decode(tree, decoding)
-        if decoding.alterations is not None and not decoding.is_exact and has_nanoseconds(tree):
-            decoding.alterations.append(lost_nanoseconds(tree))
+        if decoding.alterations is not None and not decoding.is_exact:
+            if has_nanoseconds(tree):
+                decoding.alterations.append(lost_nanoseconds(tree))
+            elif self._kind is datetime and is_date_alone(tree):
+                decoding.alterations.append(added_midnight(tree))
         return value
 
     def encode(self, value: Any, encoding: Encoding) -> Any:

@@ -1,0 +1,58 @@
+"""Finds the values that pydantic has converted from another type, as it does without `strict=True`."""
+
+import json
+import re
+from collections.abc import Set
+from datetime import date, datetime, time, timedelta
+from functools import reduce
+from operator import getitem
+
+from .alterations import Alteration, added_midnight, is_date_alone
+from .json_text import dump_tree
+from .parts import Part
+
+_FIX = "give a value of the field's type, and declare the model with strict=True to refuse others"
+_SECONDS_FIX = 'send a text such as "PT1M30S", since a Duration of Go counts nanoseconds'
+_NUMBER = re.compile(r"[-+]?[\d.]+")
+
+
+def conversion_of(part: Part, written: str) -> Alteration | None:
+    """`written` is the JSON of the whole model. A field whose serializer writes the value as it came is as declared."""
+    found = _suspected_conversion(part)
+    if found is None or _is_written_alike(part, written):
+        return None
+    return found._replace(subject=part.field, is_conversion=True)
+
+
+def _suspected_conversion(part: Part) -> Alteration | None:
+    value, tree = part.value, part.tree
+    if isinstance(value, timedelta) and type(tree) in (int, float):
+        return Alteration(tree, (), "is a number, which pydantic reads as seconds", _SECONDS_FIX) if tree else None
+    if isinstance(value, Set) and type(tree) is list:
+        kinds = set(map(_json_kind_of, value))
+        is_kept = None in kinds or kinds.issuperset(map(_json_kind_of, tree))
+        return None if is_kept else Alteration(tree, (), "has an item that pydantic converts", _FIX)
+    kind, given = _json_kind_of(value), _json_kind_of(tree)
+    if kind is None or given is None:
+        return None
+    if kind is not given or (isinstance(value, date) and _NUMBER.fullmatch(tree)):
+        return Alteration(
+            tree, (), f"is {type(tree).__name__}, which pydantic converts to {type(value).__name__}", _FIX
+        )
+    return added_midnight(tree) if isinstance(value, datetime) and is_date_alone(tree) else None
+
+
+def _json_kind_of(value: object) -> type | None:
+    """None for a container, and for a class with several forms, such as Decimal."""
+    if isinstance(value, bool):
+        return bool
+    if isinstance(value, int | float):
+        return float
+    return str if isinstance(value, str | date | time | timedelta) else None
+
+
+def _is_written_alike(part: Part, written: str) -> bool:
+    try:
+        return dump_tree(reduce(getitem, part.path, json.loads(written))) == dump_tree(part.tree)
+    except (LookupError, TypeError):  # the model writes another name or form
+        return False

@@ -1,0 +1,97 @@
+"""A value that Python reads as one of another type gets one warning: in arguments, results and states."""
+
+import json
+from dataclasses import make_dataclass
+from datetime import date, datetime, timedelta
+from decimal import Decimal
+from typing import Annotated, Any
+
+import pydantic
+import pytest
+from echo import Echo
+from nodes import raises
+
+import hedgerow
+from hedgerow.testing import OfflineKey
+
+
+def in_dataclass(annotation: Any) -> Any:
+    return make_dataclass("Order", [("part", annotation | None, None)])
+
+
+def in_model(annotation: Any) -> Any:
+    return pydantic.create_model("Order", part=(annotation | None, None))
+
+
+def receive_twice_in_each_way(kind: Any, tree: object) -> None:
+    echo = Echo(kind)
+    state = hedgerow.KeyState(kind, on_message=lambda *_: None)
+    key = OfflineKey(state, state=json.dumps(tree))
+    for _ in range(2):
+        echo.call_with_json(tree)
+        echo.result_of_json(tree)
+        key.send("")
+
+
+@pytest.mark.parametrize(
+    ("kind", "part", "warning"),
+    [
+        (in_model(int), True, "'part' is bool, which pydantic converts to int: "),
+        (in_model(list[float]), ["2", "3"], "'part.0' is str, which pydantic converts to float: "),
+        (in_model(set[int]), [1, "2"], "'part' has an item that pydantic converts: "),
+        (in_dataclass(in_model(bool)), {"part": "no"}, "'part.part' is str, which pydantic converts to bool: "),
+        (in_model(in_dataclass(bool)), {"part": 1}, "'part.part' is int, which pydantic converts to bool: "),
+        (in_model(datetime), 1798797600000, "'part' is int, which pydantic converts to datetime: "),
+        (in_model(datetime), "1798797600", "'part' is str, which pydantic converts to datetime: "),
+        (in_model(timedelta), 90, "'part' is a number, which pydantic reads as seconds: "),
+        (in_model(datetime), "2027-01-01", "'part' is a date without a time"),
+        (in_dataclass(list[datetime]), ["2027-01-01", "2027-W01-2"], "'part.0' is a date without a time"),
+    ],
+)
+def test_a_converted_value_gets_one_warning(
+    kind: Any, part: object, warning: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    receive_twice_in_each_way(kind, {"part": part})
+    assert [each.split()[2] for each in caplog.messages] == ["argument", "result", "state"]
+    assert all(warning in each for each in caplog.messages)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "part"),
+    [
+        (float, 2),
+        (int, 2.0),
+        (int | str, "2"),
+        (Decimal, 1.5),
+        (date, "2027-01-01"),
+        (datetime, "2027-01-01T00:00:00.000Z"),
+        (dict[int, set[float]], {"1": [2]}),
+        (Annotated[int, pydantic.PlainSerializer(str)], "2"),
+    ],
+)
+def test_the_json_of_a_fields_own_type_gets_no_warning(
+    annotation: Any, part: object, caplog: pytest.LogCaptureFixture
+) -> None:
+    kind = pydantic.create_model("Order", part=(annotation | None, None), absent=(int, 0))
+    receive_twice_in_each_way(kind, {"part": part})
+    assert caplog.messages == []
+
+
+def test_a_strict_model_refuses_another_type_and_takes_a_times_text() -> None:
+    class Order(pydantic.BaseModel, strict=True):
+        count: int
+        at: datetime
+
+    tree = {"count": 2, "at": "2027-01-01T10:00:00Z"}
+    assert Echo(Order).call_with_json(tree) == tree
+    with raises("invalid_argument", "'count'"):
+        Echo(Order).call_with_json(tree | {"count": "2"})
+
+
+@pytest.mark.parametrize("annotation", [list[int], dict[str, int]])
+def test_the_refusal_of_null_for_a_container_names_the_nil_of_go(annotation: Any) -> None:
+    for kind in make_dataclass("Order", [("part", annotation)]), pydantic.create_model("Order", part=(annotation, ...)):
+        with raises("invalid_argument", "'part' .* nil slice"):
+            Echo(kind).call_with_json({"part": None})
+        with raises("outcome_unknown", "'part' .* nil slice"):
+            Echo(kind).result_of_json({"part": None})

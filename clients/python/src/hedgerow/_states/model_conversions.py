@@ -1,11 +1,11 @@
 """Finds the values that pydantic has converted from another type, as it does without `strict=True`."""
 
-import json
 import re
 from collections.abc import Set
 from datetime import date, datetime, time, timedelta
 from functools import reduce
 from operator import getitem
+from typing import Any
 
 from .alterations import Alteration, added_midnight, is_date_alone
 from .json_text import dump_tree
@@ -16,8 +16,8 @@ _SECONDS_FIX = 'send a text such as "PT1M30S", since a Duration of Go counts nan
 _NUMBER = re.compile(r"[-+]?[\d.]+")
 
 
-def conversion_of(part: Part, written: str) -> Alteration | None:
-    """`written` is the JSON of the whole model. A field whose serializer writes the value as it came is as declared."""
+def conversion_of(part: Part, written: object) -> Alteration | None:
+    """`written` is the tree of the whole model. A field whose serializer writes the value as it came is as declared."""
     found = _suspected_conversion(part)
     if found is None or _is_written_alike(part, written):
         return None
@@ -51,8 +51,8 @@ def _json_kind_of(value: object) -> type | None:
     return str if isinstance(value, str | date | time | timedelta) else None
 
 
-def _is_written_alike(part: Part, written: str) -> bool:
+def _is_written_alike(part: Part, written: Any) -> bool:
     try:
-        return dump_tree(reduce(getitem, part.path, json.loads(written))) == dump_tree(part.tree)
+        return dump_tree(reduce(getitem, part.path, written)) == dump_tree(part.tree)
     except (LookupError, TypeError):  # the model writes another name or form
         return False

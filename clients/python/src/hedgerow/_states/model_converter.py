@@ -31,9 +31,10 @@ class ModelConverter(RecordConverter):
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         text = dump_tree(tree)
         model = self._validate(text)
-        if (written := self._dump(model)) != text:
+        if (dumped := self._dump(model)) != text:
             decoding.is_exact, decoding.may_have_defaults = False, True
             if decoding.alterations is not None:
+                written = json.loads(dumped)
                 for part in parts_of(model, tree):
                     found = _alterations_of(part, written)
                     decoding.alterations += [each._replace(tree=tree, path=part.path + each.path) for each in found]
@@ -96,7 +97,7 @@ def _is_rounded(number: int, value: float) -> bool:
     return value != number and value == float(number) and not is_text_of_float(number)
 
 
-def _alterations_of(part: Part, written: str) -> Iterator[Alteration]:
+def _alterations_of(part: Part, written: object) -> Iterator[Alteration]:
     value, tree, _, record, field = part
     if record is not None:
         yield from _unknown_fields_of(value, tree, record)

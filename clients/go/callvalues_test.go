@@ -82,10 +82,10 @@ func TestMisspelledFieldIsRefusedInAnArgumentAndLoggedInAResult(t *testing.T) {
 	for _, name := range []string{"gift_wrap", "GIFT-WRAP"} {
 		sent := inCart(`{"Sku":"tea"},{"` + name + `":true}`)
 		expect(t, echoOf[cart](t, sent), `has another spelling of "GiftWrap" in the field "Items.a.1.`+name+`": spell both alike, in Go with a tag`)
-		expect(t, resultOf[cart](t, sent), "{map[a:[{tea false} { false}]]} [Items.*.*."+name+"]")
+		expect(t, resultOf[cart](t, sent), "{map[a:[{tea false} { false}]]} [Items.*.*."+name+" Items.*.*.Sku]")
 	}
 	// A caller may send both spellings during a rollout.
-	expect(t, argumentOf[cartItem](t, `{"gift_wrap":true,"giftWrap":true}`), `{"Sku":"","GiftWrap":true} [gift_wrap]`)
+	expect(t, argumentOf[cartItem](t, `{"gift_wrap":true,"giftWrap":true}`), `{"Sku":"","GiftWrap":true} [gift_wrap Sku]`)
 }
 
 // priced has its own encoding, and the decoding of its fields.
@@ -95,14 +95,28 @@ func (p priced) MarshalJSON() ([]byte, error) { return fmt.Append(nil, p.Cents),
 
 func TestEachUnknownFieldGetsOneWarning(t *testing.T) {
 	const sent = `{"Items":{"a":[{"color":1},{"color":2,"size":{"x":1}}]},"note":null}`
-	const fields = " [Items.*.*.color Items.*.*.size note]"
+	const fields = " [Items.*.*.color Items.*.*.Sku Items.*.*.size note]"
 	expect(t, argumentOf[cart](t, sent), inCart(`{"Sku":""},{"Sku":""}`)+fields)
 	expect(t, resultOf[*cart](t, sent), "&{map[a:[{ false} { false}]]}"+fields)
-	expect(t, argumentOf[priced](t, `{"amount":5}`), "0 [amount]")
+	expect(t, argumentOf[priced](t, `{"amount":5}`), "0 [amount Cents]")
 
 	logged := recordDefaultLog(t)
 	echoOf[cartItem](t, `{"color":1}`)
 	expect(t, logged.count(`key=tallies/offline method=echo value="argument 1" field=color`), 1)
+}
+
+func TestMissingFieldGetsOneWarningUnlessItIsOptional(t *testing.T) {
+	type money struct {
+		Cents    int
+		Currency string    `json:",omitempty"`
+		At       time.Time `json:",omitzero"`
+		Tax      *int
+		Note     any
+	}
+	const sent = `[{"cents":1},{"Currency":"EUR"},{}]`
+	for _, got := range []string{argumentOf[[]money](t, sent), resultOf[[]money](t, sent)} {
+		expect(t, got[strings.LastIndex(got, "["):], "[*.Cents]")
+	}
 }
 
 func TestValueThatDoesNotFitIsRefusedWithItsPath(t *testing.T) {

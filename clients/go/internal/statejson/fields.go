@@ -127,6 +127,12 @@ func (f field) memberType() reflect.Type {
 	return rawType
 }
 
+// mayBeAbsent reports whether the field's type or tag makes it optional.
+func (f field) mayBeAbsent() bool {
+	kind := f.typ.Kind()
+	return f.isOptional || f.isBehindPointer || f.isRest || kind == reflect.Pointer || kind == reflect.Interface
+}
+
 // in returns the field's value in a struct. It is invalid behind an embedded pointer that is nil.
 func (f field) in(parent reflect.Value) reflect.Value {
 	value, _ := parent.FieldByIndexErr(f.index)

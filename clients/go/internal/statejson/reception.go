@@ -21,6 +21,7 @@ const (
 
 const (
 	droppedField = "a received value has a field that its type lacks, so the field is dropped: add it to the type, or correct its name"
+	missingField = "a received value lacks a field, so the field is zero: send it, or make it optional with a pointer, omitempty or omitzero"
 	lostDigits   = "a received number has more digits than its type holds, so it is rounded: use float64 or json.Number"
 	lostHalfPair = "a received string has half of a surrogate pair, which becomes U+FFFD: send whole characters"
 	misreadValue = "a stored state has a value that its type reads as another, such as null for a number or too short a list: correct the type or the state"
@@ -60,7 +61,25 @@ func (r *reception) check(n *node, names []string) *misfit {
 			return found.under(strconv.Itoa(i))
 		}
 	}
+	if t.Kind() == reflect.Struct && r.role != storedState { // a state may be older than a field
+		r.noteMissingFields(n, fieldsOf(t), names)
+	}
 	return nil
+}
+
+// noteMissingFields skips a field that the object has in another spelling, since that member has its own warning.
+func (r *reception) noteMissingFields(object *node, fields *structFields, names []string) {
+	for i := range fields.stored {
+		f := &fields.stored[i]
+		if f.mayBeAbsent() || object.member(f.name) != nil {
+			continue
+		}
+		isOfField := func(member *node) bool { return member.field == f }
+		isMisspelled := func(member *node) bool { return member.field == nil && isSpellingOf(member.name, f) }
+		if !slices.ContainsFunc(object.members, isOfField) && !slices.ContainsFunc(object.members, isMisspelled) {
+			r.note(append(names, f.name), missingField)
+		}
+	}
 }
 
 func (r *reception) refuse(names []string, what string) *misfit {
@@ -92,17 +111,22 @@ func (r *reception) checkMember(object, member *node, names []string) *misfit {
 	return nil
 }
 
-// missingFieldLike returns a field without a member whose name equals this one, but for case, "_" and "-". Otherwise nil.
+// missingFieldLike returns a field without a member of which name is a spelling. Otherwise nil.
 func missingFieldLike(name string, object *node) *field {
-	fields, letters := fieldsOf(withoutPointers(object.typ)), withoutSeparators(name)
+	fields := fieldsOf(withoutPointers(object.typ))
 	for i := range fields.stored {
 		f := &fields.stored[i]
 		isOfField := func(member *node) bool { return member.field == f }
-		if strings.EqualFold(withoutSeparators(f.name), letters) && !slices.ContainsFunc(object.members, isOfField) {
+		if isSpellingOf(name, f) && !slices.ContainsFunc(object.members, isOfField) {
 			return f
 		}
 	}
 	return nil
+}
+
+// isSpellingOf reports whether the name equals the field's, but for case, "_" and "-".
+func isSpellingOf(name string, f *field) bool {
+	return strings.EqualFold(withoutSeparators(name), withoutSeparators(f.name))
 }
 
 var withoutSeparators = strings.NewReplacer("_", "", "-", "").Replace

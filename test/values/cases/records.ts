@@ -19,6 +19,20 @@ export const RECORDS: readonly Case[] = [
     value: { ...TEA, Python: 'ItemModel(sku="tea", quantity=3)' },
   },
   {
+    name: "a text for a number of a pydantic model",
+    type: forms("z.any()", "Any", "any"),
+    value: forms(
+      '{ sku: "tea", quantity: "3" }',
+      '{"sku": "tea", "quantity": "3"}',
+      'map[string]any{"sku": "tea", "quantity": "3"}',
+    ),
+    readAs: { Python: "ItemModel" },
+    arrives: { Python: 'ItemModel(sku="tea", quantity=3)' },
+    outcome: "warns",
+    field: /quantity/,
+    ways: ["argument", "result"],
+  },
+  {
     name: "a TypedDict",
     type: { ...ITEM, Python: "ItemDict" },
     value: { ...TEA, Python: '{"sku": "tea", "quantity": 3}' },
@@ -55,6 +69,8 @@ export const RECORDS: readonly Case[] = [
     value: forms('{ sku: "tea" }', 'Product("tea")', 'Product{"tea"}'),
     readAs: ITEM,
     arrives: forms('{ sku: "tea", quantity: 1 }', 'Item("tea", 1)', 'Item{"tea", 0}'),
+    except: { "call to Go": "warns" },
+    field: /quantity/,
   },
   {
     name: "a field that is undefined",
@@ -71,7 +87,7 @@ export const RECORDS: readonly Case[] = [
     readAs: all("Product"),
     ...MISTAKEN,
     arrives: { Go: "Product{}" },
-    except: { "state to Node": "unchecked", "to Go": "same" },
+    except: { "state to Node": "unchecked", "state to Go": "same", "call to Go": "warns" },
     field: /sku/,
   },
   {

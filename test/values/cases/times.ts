@@ -63,6 +63,16 @@ export const TIMES: readonly Case[] = [
     value: { ...all('"2030-01-02"'), Python: "date(2030, 1, 2)" },
   },
   {
+    name: "a date for a time",
+    type: forms("z.iso.date()", "date", "string"),
+    value: { ...all('"2030-01-02"'), Python: "date(2030, 1, 2)" },
+    readAs: TIME,
+    arrives: { Python: "datetime(2030, 1, 2)" },
+    outcome: "refused",
+    except: { "to Python": "warns" },
+    ways: ["argument", "result"],
+  },
+  {
     name: "a duration as a text",
     type: forms("z.iso.duration()", "timedelta", "string"),
     value: { ...all('"PT1M30S"'), Python: "timedelta(seconds=90)" },

@@ -21,6 +21,8 @@ const WARN_EVERY_MS = 60_000;
  * responses that they cause. Responses leave memory for requests.
  */
 const SHARES = { watches: 0.65, streams: 0.75, responses: 0.9, requests: 1 } as const;
+/** The share for the watches of small feeds. So a feed with very many watches does not keep out those of other clients. */
+const SMALL_FEEDS_SHARE = 0.7;
 
 /** The shares of bulk work, which thus leaves memory for all other work. */
 const BULK_SHARES = {
@@ -128,7 +130,11 @@ export class ClientMemory {
     // Blocked writes may exceed the budget for some seconds, which must not stop all calls.
     if (use === "requests")
       return this.#total < limit || used.requests < limit * (SHARES.requests - SHARES.responses);
-    return this.#total < limit && used.watches + used.streams < limit * SHARES[use];
+    return this.#isBelowLastingShare(SHARES[use]);
+  }
+
+  hasCapacityForSmallFeed(): boolean {
+    return this.#isBelowLastingShare(SMALL_FEEDS_SHARE);
   }
 
   hasCapacityForLargeRequest(): boolean {
@@ -210,6 +216,12 @@ export class ClientMemory {
   reportShortage(): void {
     this.#shortAt = this.clock.now();
     this.#warn();
+  }
+
+  /** Whether watches and streams together use less than this share, and the budget is not full. */
+  #isBelowLastingShare(share: number): boolean {
+    const { limit, used } = this;
+    return this.#total < limit && used.watches + used.streams < limit * share;
   }
 
   /** Warns at most once a minute. */

@@ -157,7 +157,7 @@ export class Feed implements ListedFeed, PacedWork {
       this.#notices.addRefused(id, UNKNOWN_ITEM);
       return;
     }
-    const refusal = this.parts.limits.enter(this.#client);
+    const refusal = this.parts.limits.enter(this.#client, this.#items.size);
     if (refusal !== null) {
       this.parts.directory.refusals++;
       this.#notices.addRefused(id, refusal);

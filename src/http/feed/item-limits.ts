@@ -12,6 +12,8 @@ export const FULL_CLIENTS_PER_NODE = 4;
 
 /** Memory of an item, without its group. */
 const ITEM_BYTES = 128;
+/** A feed with fewer items may add one beyond the share of watches. */
+const SMALL_FEED_ITEMS = 100;
 const SETTING = "maxStreams (--max-streams)";
 
 /** Limits the items of all feeds, for each client and for the node. */
@@ -36,11 +38,15 @@ export class ItemLimits {
   }
 
   /** Counts an item until `leave`. Returns the error with which the item is refused instead, or null. */
-  enter(client: string): HedgerowError | null {
+  enter(client: string, itemsOfFeed: number): HedgerowError | null {
     const count = this.#ofClients.get(client) ?? 0;
     if (count >= this.#maxOfClient) return this.#clientError;
     if (this.#ofNode >= this.#maxOfNode) return this.#nodeError;
-    if (!this.memory.hasCapacity("watches")) return this.memory.refusalError();
+    const fits =
+      itemsOfFeed < SMALL_FEED_ITEMS
+        ? this.memory.hasCapacityForSmallFeed()
+        : this.memory.hasCapacity("watches");
+    if (!fits) return this.memory.refusalError();
     this.memory.take("watches", ITEM_BYTES);
     this.#ofClients.set(client, count + 1);
     this.#ofNode++;

@@ -62,13 +62,13 @@ test.each([
 ])("with --max-streams %d a client has %d items, and a node %d", (maxStreams, ofClient, ofNode) => {
   const limits = new ItemLimits(maxStreams, new FeedWorld().memory);
   let items = 0;
-  while (limits.enter("first") === null) items++;
+  while (limits.enter("first", 0) === null) items++;
   expect(items).toBe(ofClient);
-  while (limits.enter(`${items % 30_000}`) === null) items++;
+  while (limits.enter(`${items % 30_000}`, 0) === null) items++;
   expect(items).toBe(ofNode);
-  expect(limits.enter("last")?.message).toContain("use another node, or raise maxStreams");
+  expect(limits.enter("last", 0)?.message).toContain("use another node, or raise maxStreams");
   limits.leave("first", 1);
-  expect(limits.enter("last")).toBeNull();
+  expect(limits.enter("last", 0)).toBeNull();
 });
 
 test("a client that reads no refusals cannot add more items", async () => {

@@ -81,3 +81,17 @@ test("stalled streams share a limit of messages, and a client that reads gets no
   for (const { end } of stalled) end.abort();
   expect(world.allStreams.unsentBytes).toBe(0);
 });
+
+test("when one feed has filled the share of watches, small feeds still get some, and leave memory for waits", async () => {
+  const world = new FeedWorld(4_096, SMALL_CONTAINER);
+  const isRefused = async (name: string, count: number) => {
+    const feed = await world.open();
+    for (const id of idsFrom(1, count)) feed.change([keyItem(id, `${name}/${id}`)]);
+    return (await feed.lines()).some((line) => line.endsWith("failure overloaded"));
+  };
+  expect(await isRefused("large", 4_000)).toBe(true);
+  expect(await isRefused("small", 100)).toBe(false);
+  await isRefused("second", 100);
+  expect(await isRefused("third", 100)).toBe(true);
+  expect(world.memory.hasCapacity("streams")).toBe(true);
+});

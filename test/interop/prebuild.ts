@@ -8,6 +8,7 @@ import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
+import { NEIGHBOR_DRIVERS } from "./neighbor-trial/drivers.ts";
 import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
 import { WATCHING_DRIVERS } from "./watch-trial/programs.ts";
 
@@ -25,6 +26,7 @@ const drivers = [
   ATTACHED_DRIVERS,
   BULK_DRIVERS,
   COUNTING_FROM_RESPONSE,
+  NEIGHBOR_DRIVERS,
   UPDATING_DRIVERS,
   WATCHING_DRIVERS,
 ];

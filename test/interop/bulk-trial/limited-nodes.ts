@@ -2,7 +2,7 @@
 import { atEnd } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { MemoryLimit } from "../../kit/memory-limit.ts";
-import { type Cluster, freePlaces } from "../../process/processes.ts";
+import { type Cluster, type ClusterOptions, freePlaces } from "../../process/processes.ts";
 import type { BulkDriver } from "./bulk-driver.ts";
 import { startCluster } from "./scene.ts";
 
@@ -18,6 +18,7 @@ export interface LimitedNodes {
 export async function startLimitedNodes(
   count: number,
   program: readonly string[] = PROGRAM,
+  options: Pick<ClusterOptions, "flags" | "lease" | "store"> = {},
 ): Promise<LimitedNodes> {
   const limits = Array.from({ length: count }, () => new MemoryLimit(LIMIT_MIB));
   for (const limit of limits) atEnd(() => limit[Symbol.dispose]());
@@ -25,8 +26,13 @@ export async function startLimitedNodes(
     ...place,
     within: [...(limits[i] as MemoryLimit).prefix, ...program.slice(0, -1)],
   }));
-  const flags = ["--attach", "--spill-memory", "128MiB"];
-  const cluster = await startCluster({ places, flags, binary: program.at(-1) as string });
+  const flags = ["--attach", "--spill-memory", "128MiB", ...(options.flags ?? [])];
+  const cluster = await startCluster({
+    ...options,
+    places,
+    flags,
+    binary: program.at(-1) as string,
+  });
   return { cluster, peaksMib: () => limits.map(({ peakMib }) => peakMib) };
 }
 

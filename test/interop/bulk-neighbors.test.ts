@@ -1,0 +1,79 @@
+// Bulk work takes nothing that locks, jobs, watches and leaders need, neither in a node with a memory limit nor in a client.
+// Only a timed run has the default leases and timeouts, and judges missed runs.
+import { expect } from "bun:test";
+import { temporaryFolder } from "../kit/at-end.ts";
+import { LONG } from "../kit/long.ts";
+import { missingForMemoryLimits } from "../kit/memory-limit.ts";
+import { describeTimed, realTimeTests, Stopwatch, unlessStalled } from "../kit/real-time.ts";
+import { RELEASE_32E72245 } from "../kit/released.ts";
+import { describeUnless } from "../kit/root.ts";
+import { POSTGRES } from "../process/stores.ts";
+import { type Client, NEIGHBOR_DRIVERS } from "./neighbor-trial/drivers.ts";
+import { LOADS, type LoadName } from "./neighbor-trial/loads.ts";
+import { Neighborhood, type Roles } from "./neighbor-trial/neighborhood.ts";
+import type { Period } from "./neighbor-trial/period.ts";
+
+const test = realTimeTests(900_000);
+/** A stall from which a job of every second may miss a run. */
+const TOLERATED_STALL_MS = 500;
+const TWO_PROCESSES: Roles = { loader: "Go", neighbor: "Node" };
+/** `TEST_LOADS=watches,topics` runs only these. */
+const LOAD_NAMES = (process.env.TEST_LOADS?.split(",") ?? Object.keys(LOADS)) as LoadName[];
+
+async function expectNoHarm(roles: Roles): Promise<void> {
+  const neighborhood = await Neighborhood.start(roles);
+  const periods: Period[] = [];
+  const judge = (period: Period): void => {
+    periods.push(period);
+    console.log(period.describe());
+    expect([...period.harms], `${period.name}\n${neighborhood.log}`).toEqual([]);
+  };
+  console.log(`${roles.neighbor} beside ${roles.loader ?? "its own load"}:`);
+  expect([...neighborhood.period.harms], neighborhood.log).toEqual([]);
+  const stopwatch = new Stopwatch();
+  judge(await neighborhood.observe("alone"));
+  for (const name of LOAD_NAMES) {
+    judge(await neighborhood.observe(name));
+    // Only now, since those stores should pass through the memory too.
+    if (name === "spill stores") await neighborhood.fillSpillMemory();
+  }
+  judge(await neighborhood.observeAftermath());
+  const withMissedRuns = periods.filter(({ missedRuns }) => missedRuns !== 0);
+  unlessStalled(stopwatch.read(), TOLERATED_STALL_MS, () =>
+    expect(withMissedRuns.map(({ name }) => name)).toEqual([]),
+  );
+}
+
+describeUnless(missingForMemoryLimits(), "at a node with a memory limit", () => {
+  POSTGRES.describe("each kind of bulk work", () => {
+    test("leaves another process its leases, runs and calls", () => expectNoHarm(TWO_PROCESSES));
+
+    if (!LONG) return;
+
+    for (const neighbor of Object.keys(NEIGHBOR_DRIVERS) as Client[])
+      test(`in the same process leaves ${neighbor} its leases, runs and calls`, () =>
+        expectNoHarm({ neighbor }));
+
+    test("leaves another process its calls, also with more idle watches than fit", async () => {
+      const neighborhood = await Neighborhood.start(TWO_PROCESSES);
+      await neighborhood.fillWithWatches();
+      const period = await neighborhood.observe("alone");
+      console.log(`beside idle watches:\n${period.describe()}`);
+      expect([...period.harms], neighborhood.log).toEqual([]);
+    });
+  });
+
+  POSTGRES.describe("negative control", () => {
+    describeTimed("a node of 0.7.0", () => {
+      test("lets large streams harm another process", async () => {
+        const program = [process.execPath, await RELEASE_32E72245.extract(await temporaryFolder())];
+        const neighborhood = await Neighborhood.start(TWO_PROCESSES, program);
+        await neighborhood.fillSpillMemory();
+        expect([...neighborhood.period.harms], neighborhood.log).toEqual([]);
+        const period = await neighborhood.observe("large streams");
+        console.log([period.describe(), ...period.harms].join("\n"));
+        expect(period.harms.size + period.missedRuns).toBeGreaterThan(0);
+      });
+    });
+  });
+});

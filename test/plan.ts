@@ -467,5 +467,11 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
     isTimed: true,
   },
-  loads: { files: LONG_LOADS, lanes: 1, needs: CLIENT_NEEDS, isLong: true, isTimed: true },
+  loads: {
+    files: [...LONG_LOADS, "test/interop/bulk-neighbors.test.ts"],
+    lanes: 1,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+    isTimed: true,
+  },
 };

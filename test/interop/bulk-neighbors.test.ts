@@ -17,7 +17,7 @@ const test = realTimeTests(900_000);
 /** A stall from which a job of every second may miss a run. */
 const TOLERATED_STALL_MS = 500;
 const TWO_PROCESSES: Roles = { loader: "Go", neighbor: "Node" };
-/** `TEST_LOADS=watches,topics` runs only these. */
+/** `TEST_LOADS=watches,topics` runs only these, to repeat a failure quickly. */
 const LOAD_NAMES = (process.env.TEST_LOADS?.split(",") ?? Object.keys(LOADS)) as LoadName[];
 
 async function expectNoHarm(roles: Roles): Promise<void> {

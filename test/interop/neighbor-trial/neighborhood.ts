@@ -65,7 +65,10 @@ export class Neighborhood {
 
   /** The logs of node and drivers, without the node's routine lines. */
   get log(): string {
-    return [this.node.stderr.replaceAll(/^\S+ INFO .*\n/gm, ""), ...this.#drivers.map(({ log }) => log)].join("\n");
+    return [
+      this.node.stderr.replaceAll(/^\S+ INFO .*\n/gm, ""),
+      ...this.#drivers.map(({ log }) => log),
+    ].join("\n");
   }
 
   /** The present period, which is at first that of the start. */

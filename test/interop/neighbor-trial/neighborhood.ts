@@ -97,7 +97,8 @@ export class Neighborhood {
     const load = name === "alone" ? null : LOADS[name];
     const awaited = await this.#client.lock("awaited", { leaseMs: 60_000 }).acquire();
     await this.neighbor.send("AwaitLock");
-    const period = (this.#period = this.#period.next(name, load));
+    const period = this.#period.next(name, load);
+    this.#period = period;
     if (load !== null) await this.loader.send("BeginLoad", load);
     await this.#waitForWork(periodMs / 2);
     if (period.harms.size > 0) return period;
@@ -135,7 +136,8 @@ export class Neighborhood {
     for (; ; await Bun.sleep(POLL_MS)) {
       for (const driver of this.#drivers)
         for (const event of driver.takeEvents()) period.record(event);
-      if (this.node.running) period.peakMb = Math.max(period.peakMb, this.node.memoryMb);
+      // A node that has just been killed has no memory.
+      if (this.node.running) period.peakMb = Math.max(period.peakMb, this.node.memoryMb || 0);
       else period.harms.add("the node was killed");
       if (performance.now() > deadline) period.harms.add(`${what}: not within ${HUNG_MS} ms`);
       if (period.harms.size > 0 || condition()) return;

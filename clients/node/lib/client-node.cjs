@@ -1011,6 +1011,8 @@ function isSame(first, second) {
 var INVALID_CALL = "hedgerow.invalid_call";
 var UNKNOWN_METHOD = "hedgerow.unknown_method";
 var TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+var EXPECTS_CONTAINER = /\b(array|tuple|record|object)\b/i;
+var NIL_FIX = "send an empty value in place of Go's nil slice, map or pointer, or let the schema take null";
 var Integer = {
   "~standard": { validate: validatorOf("an integer", Number.isSafeInteger) }
 };
@@ -1063,7 +1065,7 @@ class ArgumentChecker {
     if (result.issues) {
       if (index >= args.length)
         throw this.#countError(args);
-      throw this.#argumentError(index, describeIssue(result.issues[0]));
+      throw this.#argumentError(index, describeIssue(result.issues[0], args[index]));
     }
     checked.push(result.value);
     return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
@@ -1094,9 +1096,9 @@ class ResultChecker {
   async check(given, fail, site) {
     const result = await this.#type.validate(given);
     if (result.issues)
-      throw fail(`does not fit its type${describeIssue(result.issues[0])}`);
-    for (const { path } of (site && await this.#type.dropped.find(given, result.value)) ?? [])
-      site?.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+      throw fail(`does not fit its type${describeIssue(result.issues[0], given)}`);
+    for (const { path } of await this.#type.dropped.find(given, result.value) ?? [])
+      site.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
     return result.value;
   }
 }
@@ -1108,9 +1110,12 @@ function describeMistake({ path, intended }) {
     return null;
   return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
 }
-function describeIssue(issue) {
+function describeIssue(issue, given) {
   const path = issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
-  return `${fieldText(path)}: ${issue?.message ?? "its schema refuses it"}`;
+  const problem = issue?.message ?? "its schema refuses it";
+  const value = path.reduce((parent, name) => parent?.[name], given);
+  const mayBeNil = value === null && EXPECTS_CONTAINER.test(problem);
+  return `${fieldText(path)}: ${problem}${mayBeNil ? `: ${NIL_FIX}` : ""}`;
 }
 function fieldText(path) {
   return path.length === 0 ? "" : `, field ${quotePath(path)}`;
@@ -1134,17 +1139,18 @@ function runnerOf(name, method) {
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
   const resultChecker = method.result && new ResultChecker(name, method.result);
-  const encode = (result) => {
+  const encode = (result, site) => {
     const json = faithfulJson(result ?? null, fail);
-    return resultChecker?.check(JSON.parse(json), fail).then(() => json) ?? json;
+    return resultChecker?.check(JSON.parse(json), fail, site).then(() => json) ?? json;
   };
-  const run = (state, step, args) => {
+  const run = (state, step, args, site) => {
     const result = method(state, step, ...args);
-    return isThenable(result) ? Promise.resolve(result).then(encode) : encode(result);
+    return isThenable(result) ? Promise.resolve(result).then((settled) => encode(settled, site)) : encode(result, site);
   };
   return (state, step, given, warnings) => {
-    const args = checker.check(given, { key: step.key, warnings });
-    return Array.isArray(args) ? run(state, step, args) : args.then((all) => run(state, step, all));
+    const site = { key: step.key, warnings };
+    const args = checker.check(given, site);
+    return Array.isArray(args) ? run(state, step, args, site) : args.then((all) => run(state, step, all, site));
   };
 }
 function isThenable(value) {
@@ -1184,6 +1190,46 @@ function textOrNull(data) {
 
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
+
+// src/portable/nested-kinds.ts
+class NestedKinds {
+  #fields;
+  constructor(initial) {
+    this.#fields = exampleOf(initial, "").parts.filter(([, { parts, element }]) => parts.length > 0 || element !== undefined);
+  }
+  changedIn(state) {
+    const found = [];
+    for (const [name, example] of this.#fields)
+      compare(state, name, example, [], found);
+    return found;
+  }
+}
+function exampleOf(value, place) {
+  const kind = kindOf(value);
+  if (!isContainer(value))
+    return { place, kind, parts: [] };
+  const isArray = Array.isArray(value);
+  if (isArray && new Set(value.map(kindOf)).size === 1 && value[0] !== null)
+    return { place, kind, parts: [], element: exampleOf(value[0], `${place}.*`) };
+  const parts = (isArray ? [...value.entries()] : Object.entries(value)).filter(([, part]) => part !== null).map(([name, part]) => [name, exampleOf(part, `${place}.${name}`)]);
+  return { place, kind, parts };
+}
+function compare(parent, name, { place, kind: initialKind, parts, element }, path, found) {
+  const value = Object.hasOwn(parent, name) ? parent[name] : undefined;
+  if (value === null || value === undefined)
+    return;
+  path.push(name);
+  const kind = kindOf(value);
+  if (kind !== initialKind)
+    found.push({ place, path: [...path], kind, initialKind });
+  else if (element === undefined)
+    for (const [part, example] of parts)
+      compare(value, part, example, path, found);
+  else
+    for (const index of value.keys())
+      compare(value, index, element, path, found);
+  path.pop();
+}
 
 // src/portable/replaced-objects.ts
 function shapeOf(initial) {
@@ -1277,6 +1323,7 @@ class StateJson {
   initialFields;
   #initial;
   #kinds;
+  #nestedKinds;
   #names;
   #generated;
   #shape;
@@ -1287,6 +1334,7 @@ class StateJson {
     this.#initial = checkedStateJson(what, initial, version);
     const fields = Object.entries(JSON.parse(this.#initial));
     this.#kinds = new Map(fields.map(([name, value]) => [name, kindOf(value)]));
+    this.#nestedKinds = new NestedKinds(Object.fromEntries(fields));
     this.#names = new Set(Object.keys(initial));
     this.#generated = fields.filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value))).map(([name]) => name);
     this.#shape = shapeOf(initial);
@@ -1311,6 +1359,8 @@ class StateJson {
     const changed = this.#changedKind(state);
     if (changed !== null)
       throw fail(`${changed}: ${REPAIR_FIX}`);
+    for (const each of this.#nestedKinds.changedIn(state))
+      warnings?.warnOfChangedKind(key, "a stored state", each);
     const isComplete = this.#missingField(state) === undefined;
     const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
     if (warnings && (declaresAll || !isComplete)) {
@@ -1372,7 +1422,19 @@ class StateJson {
       throw fail(`${changed}: keep the field's kind, or start it as null`);
     const text = withVersion(json, this.version);
     checkSize(state, text, fail);
+    if (warnings)
+      this.#warnOfNewState(key, state, warnings);
     return text;
+  }
+  #warnOfNewState(key, state, warnings) {
+    for (const each of this.#nestedKinds.changedIn(state))
+      warnings.warnOfChangedKind(key, "a step's new state", each);
+    if (this.initialFields !== "all")
+      return;
+    for (const name in state) {
+      if (!this.#names.has(name) && state[name] !== undefined)
+        warnings.warnOfAddedField(key, pathText([name]));
+    }
   }
   #missingField(state) {
     for (const name of this.#kinds.keys()) {
@@ -1576,6 +1638,7 @@ class FieldWarnings {
   logger;
   #warned = {
     state: new Set,
+    nested: new Set,
     replaced: new Set,
     call: new Set
   };
@@ -1586,8 +1649,21 @@ class FieldWarnings {
   warnOfUnknownField(key, field) {
     if (!this.#isFirst("state", field))
       return;
-    const fix = "add it there, or after a rename or removal declare a version and migrate";
+    const fix = "add it there, or after a rename, removal or typo declare a version and migrate";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
+  }
+  warnOfAddedField(key, field) {
+    if (!this.#isFirst("state", field))
+      return;
+    const fix = "correct its name if that is a typo, or add it to the initial state";
+    this.#warn(key, field, `a step stores a field that the initial state lacks: ${fix}`);
+  }
+  warnOfChangedKind(key, whole, changed) {
+    if (!this.#isFirst("nested", changed.place))
+      return;
+    const problem = `${whole} has ${changed.kind} where the initial state has ${changed.initialKind}`;
+    const fix = "correct the value, or start the field as null";
+    this.#warn(key, pathText(changed.path), `${problem}: ${fix}`);
   }
   warnOfLostProperty(key, field) {
     if (!this.#isFirst("state", field))
@@ -7520,12 +7596,12 @@ class WatchPosition {
   }
 }
 function isPassed(entry, last, after) {
-  const order = compare(entry.timestamp, last.timestamp);
+  const order = compare2(entry.timestamp, last.timestamp);
   if (entry.id === last.id)
     return order === 0;
   return order <= 0 && (entry.id === NO_APPEND_ID || entry.id === after);
 }
-function compare(a, b) {
+function compare2(a, b) {
   return Number((a?.seconds ?? 0n) - (b?.seconds ?? 0n)) || (a?.nanos ?? 0) - (b?.nanos ?? 0);
 }
 

@@ -4,9 +4,10 @@ import { expect } from "bun:test";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { LONG } from "../kit/long.ts";
 import { missingForMemoryLimits } from "../kit/memory-limit.ts";
-import { describeTimed, realTimeTests, Stopwatch, unlessStalled } from "../kit/real-time.ts";
+import { describeTimed, realTimeTests, throwWorst, TIMED } from "../kit/real-time.ts";
 import { RELEASE_32E72245 } from "../kit/released.ts";
 import { describeUnless } from "../kit/root.ts";
+import { StallMeter } from "../kit/stall-meter.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { type Client, NEIGHBOR_DRIVERS } from "./neighbor-trial/drivers.ts";
 import { LOADS, type LoadName } from "./neighbor-trial/loads.ts";
@@ -22,15 +23,18 @@ const LOAD_NAMES = (process.env.TEST_LOADS?.split(",") ?? Object.keys(LOADS)) as
 
 async function expectNoHarm(roles: Roles): Promise<void> {
   const neighborhood = await Neighborhood.start(roles);
-  const periods: Period[] = [];
+  using stalls = new StallMeter(() => []);
+  const missedRunErrors: Error[] = [];
   const judge = (period: Period): void => {
-    periods.push(period);
     console.log(period.describe());
     expect([...period.harms], `${period.name}\n${neighborhood.log}`).toEqual([]);
+    if (!TIMED || period.missedRuns === 0) return;
+    const symptom = `${period.name}: the job missed ${period.missedRuns} runs`;
+    // The last run may have been up to 2 s before the period.
+    missedRunErrors.push(stalls.errorFor(symptom, TOLERATED_STALL_MS, period.startedAt - 2_000));
   };
   console.log(`${roles.neighbor} beside ${roles.loader ?? "its own load"}:`);
   expect([...neighborhood.period.harms], neighborhood.log).toEqual([]);
-  const stopwatch = new Stopwatch();
   judge(await neighborhood.observe("alone"));
   for (const name of LOAD_NAMES) {
     judge(await neighborhood.observe(name));
@@ -38,10 +42,7 @@ async function expectNoHarm(roles: Roles): Promise<void> {
     if (name === "spill stores") await neighborhood.fillSpillMemory();
   }
   judge(await neighborhood.observeAftermath());
-  const withMissedRuns = periods.filter(({ missedRuns }) => missedRuns !== 0);
-  unlessStalled(stopwatch.read(), TOLERATED_STALL_MS, () =>
-    expect(withMissedRuns.map(({ name }) => name)).toEqual([]),
-  );
+  throwWorst(missedRunErrors);
 }
 
 describeUnless(missingForMemoryLimits(), "at a node with a memory limit", () => {

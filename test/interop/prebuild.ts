@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { $ } from "bun";
 import { inFolder } from "../kit/cli/process-kit.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
+import { RELEASE_32E72245 } from "../kit/released.ts";
+import { preparePrograms } from "../values/programs.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
@@ -31,6 +33,7 @@ const drivers = [
   WATCHING_DRIVERS,
 ];
 for (const prepare of drivers.flatMap((each) => Object.values(each))) await inFolder(prepare);
+for (const release of [undefined, RELEASE_32E72245]) await preparePrograms(release);
 await buildGoProgram(here("go/default-zone.go"));
 const manualPrograms = here("../repo/docs/go-programs.ts");
 await $`flock ${manualPrograms} ${process.execPath} ${manualPrograms}`;

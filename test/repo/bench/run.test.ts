@@ -77,7 +77,7 @@ test("--against leaves Hedgerow and the named contender", async () => {
 test("an unknown optional contender is rejected, and the known ones are listed", async () => {
   expect(await bench("client", "--with", "redis")).toMatchObject({
     code: 1,
-    stderr: "--with redis: there are 91c23cb3, dd91c41b, generated",
+    stderr: "--with redis: there are 91c23cb3, dd91c41b, 32e72245, generated",
   });
 });
 

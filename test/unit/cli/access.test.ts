@@ -57,11 +57,11 @@ test("a client with an rw token can write, one with an ro token can read, others
         "needs a token with write access: use one that the node lists as rw (forbidden)\n",
       ),
     });
-  for (const token of [null, "wrong"])
-    expect(await run(token, put)).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/^hedgerow put: [^\n]+ --token-file \(unauthenticated\)\n$/),
-    });
+  for (const [token, line] of [
+    [null, /^hedgerow put: .+ --token-file \(unauthenticated\)\n$/],
+    ["wrong", /^hedgerow put: .+: use a token that the node lists now.+\(unauthenticated\)\n$/],
+  ] as const)
+    expect(await run(token, put)).toMatchObject({ code: 1, stderr: expect.stringMatching(line) });
   expect(await run("rw", close)).toMatchObject({ code: 0 });
   expect(process.stderr).not.toContain("0123456789abcdef");
   expect(process.stderr).not.toContain("may read and write");

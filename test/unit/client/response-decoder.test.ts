@@ -41,7 +41,9 @@ test("a stream that is cut anywhere has an unknown outcome", () => {
 });
 
 test("a stream fails with its own error, and with a message that is compressed, too large or after its end", () => {
-  expect(codeOf(BODY, endWith('{"error":{"code":"unavailable"}}'))).toBe("unavailable");
+  expect(codeOf(BODY, endWith('{"error":{"code":"not_found"}}'))).toBe("not_found");
+  // Without a node's detail, that code may be a gateway's.
+  expect(codeOf(BODY, endWith('{"error":{"code":"unavailable"}}'))).toBe("outcome_unknown");
   expect(codeOf(BODY, endWith('{"metadata":{}}'))).toBe("ok");
   for (const bad of [envelope(new Uint8Array(), COMPRESSED_FLAG), envelope(new Uint8Array(1_001))])
     expect(codeOf(bad, STREAM)).toBe("outcome_unknown");

@@ -109,6 +109,8 @@ export class PeerWorld {
       wait_ms: [0, 10, 1_000],
       waited_ms: [0, 10, 1_000],
       timeout_ms: [1, 100],
+      cron: ["* * * * *"],
+      time_zone: ["UTC"],
     };
   }
 

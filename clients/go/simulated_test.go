@@ -57,7 +57,7 @@ var errNoInk = errors.New("no ink")
 func alwaysFail(context.Context, hedgerow.Held) error { return errNoInk }
 
 func TestWaitEndsInTimeIfItsNodeFallsSilentBeforeTheFirstRenewal(t *testing.T) {
-	lease := durationpb.New(time.Minute)
+	lease := durationpb.New(36 * time.Second)
 	waits := map[string]func(context.Context, *hedgerow.Client) error{
 		"Lock":    func(ctx context.Context, c *hedgerow.Client) error { return errOf(c.Lock(ctx, "a")) },
 		"TryLock": func(ctx context.Context, c *hedgerow.Client) error { return errOf(c.TryLock(ctx, "a")) },
@@ -73,7 +73,7 @@ func TestWaitEndsInTimeIfItsNodeFallsSilentBeforeTheFirstRenewal(t *testing.T) {
 				node.set(release, silence)
 				node.set(acquire, func(ctx context.Context, body []byte) (*http.Response, error) {
 					node.set(acquire, silence)
-					time.Sleep(7600 * time.Millisecond) // over an eighth of the lease
+					time.Sleep(4600 * time.Millisecond) // over an eighth of the lease, and before a try is retried
 					return grant(ctx, body)
 				})
 				client, began, limit := node.connect(), time.Now(), 10*time.Second

@@ -9,6 +9,8 @@ import (
 	"io"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "hedgerow/hedgerowv1"
 )
 
@@ -37,7 +39,7 @@ func (s *streamSide) keepWriting(ctx context.Context) {
 		if !ok {
 			return
 		}
-		request := &pb.WriteStreamRequest{Stream: s.id, Sequence: sequence, Messages: batch.wire(), End: isLast, Offers: true}
+		request := &pb.WriteStreamRequest{Stream: s.id, Sequence: sequence, Messages: batch.wire(), End: isLast, Offers: proto.Bool(true)}
 		if !s.write(ctx, request) || isLast {
 			return
 		}
@@ -86,9 +88,9 @@ func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) 
 
 // offer waits until the node can take the batch. It returns false if the stream is over.
 func (s *streamSide) offer(ctx context.Context, batch *pb.ByteBatch) bool {
-	request := &pb.ReadStreamRequest{Stream: s.id, OfferedBytes: 1}
+	request := &pb.ReadStreamRequest{Stream: s.id, OfferedBytes: proto.Uint32(1)}
 	if offsets := batch.GetOffsets(); len(offsets) > offsetBytes {
-		request.OfferedBytes = max(1, binary.LittleEndian.Uint32(offsets[offsetBytes:]))
+		request.OfferedBytes = proto.Uint32(max(1, binary.LittleEndian.Uint32(offsets[offsetBytes:])))
 	}
 	for {
 		if response := s.read(ctx, request, 0); !response.GetFull() {
@@ -134,7 +136,7 @@ func (s *streamSide) keepReading(ctx context.Context) {
 		spent = 0
 		idle.leave(s.id)
 		if response.WantsReceipt && s.isFull() {
-			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: sequence}, 0)
+			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: proto.Uint64(sequence)}, 0)
 		}
 	}
 }

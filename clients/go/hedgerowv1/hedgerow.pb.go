@@ -3988,7 +3988,7 @@ type WriteStreamRequest struct {
 	// Whether these are the last messages. A handler does not set this: its DeliveryResult ends the stream.
 	End bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
 	// Whether you follow `full` with ReadStreamRequest.offered_bytes. The node may then respond with `full` at once.
-	Offers        bool `protobuf:"varint,5,opt,name=offers,proto3" json:"offers,omitempty"`
+	Offers        *bool `protobuf:"varint,5,opt,name=offers,proto3,oneof" json:"offers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4052,8 +4052,8 @@ func (x *WriteStreamRequest) GetEnd() bool {
 }
 
 func (x *WriteStreamRequest) GetOffers() bool {
-	if x != nil {
-		return x.Offers
+	if x != nil && x.Offers != nil {
+		return *x.Offers
 	}
 	return false
 }
@@ -4139,10 +4139,10 @@ type ReadStreamRequest struct {
 	// 0 reads nothing, but keeps the stream alive.
 	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// With `sequence` 0: number of a response that you have, and which the node may drop.
-	Received uint64 `protobuf:"varint,3,opt,name=received,proto3" json:"received,omitempty"`
+	Received *uint64 `protobuf:"varint,3,opt,name=received,proto3,oneof" json:"received,omitempty"`
 	// With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
 	// seconds until the node can take that batch.
-	OfferedBytes  uint32 `protobuf:"varint,4,opt,name=offered_bytes,json=offeredBytes,proto3" json:"offered_bytes,omitempty"`
+	OfferedBytes  *uint32 `protobuf:"varint,4,opt,name=offered_bytes,json=offeredBytes,proto3,oneof" json:"offered_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4192,15 +4192,15 @@ func (x *ReadStreamRequest) GetSequence() uint64 {
 }
 
 func (x *ReadStreamRequest) GetReceived() uint64 {
-	if x != nil {
-		return x.Received
+	if x != nil && x.Received != nil {
+		return *x.Received
 	}
 	return 0
 }
 
 func (x *ReadStreamRequest) GetOfferedBytes() uint32 {
-	if x != nil {
-		return x.OfferedBytes
+	if x != nil && x.OfferedBytes != nil {
+		return *x.OfferedBytes
 	}
 	return 0
 }
@@ -13346,24 +13346,27 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n" +
 	"\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\x12\x1f\n" +
 	"\vbatch_bytes\x18\x03 \x01(\rR\n" +
-	"batchBytes\"\xa6\x01\n" +
+	"batchBytes\"\xb6\x01\n" +
 	"\x12WriteStreamRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x122\n" +
 	"\bmessages\x18\x03 \x01(\v2\x16.hedgerow.v1.ByteBatchR\bmessages\x12\x10\n" +
-	"\x03end\x18\x04 \x01(\bR\x03end\x12\x16\n" +
-	"\x06offers\x18\x05 \x01(\bR\x06offers\"~\n" +
+	"\x03end\x18\x04 \x01(\bR\x03end\x12\x1b\n" +
+	"\x06offers\x18\x05 \x01(\bH\x00R\x06offers\x88\x01\x01B\t\n" +
+	"\a_offers\"~\n" +
 	"\x13WriteStreamResponse\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x16\n" +
 	"\x06closed\x18\x02 \x01(\bR\x06closed\x12\x12\n" +
 	"\x04full\x18\x03 \x01(\bR\x04full\x12\x1f\n" +
 	"\vbatch_bytes\x18\x04 \x01(\rR\n" +
-	"batchBytes\"\x88\x01\n" +
+	"batchBytes\"\xb1\x01\n" +
 	"\x11ReadStreamRequest\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n" +
-	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x1a\n" +
-	"\breceived\x18\x03 \x01(\x04R\breceived\x12#\n" +
-	"\roffered_bytes\x18\x04 \x01(\rR\fofferedBytes\"\xd8\x01\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x1f\n" +
+	"\breceived\x18\x03 \x01(\x04H\x00R\breceived\x88\x01\x01\x12(\n" +
+	"\roffered_bytes\x18\x04 \x01(\rH\x01R\fofferedBytes\x88\x01\x01B\v\n" +
+	"\t_receivedB\x10\n" +
+	"\x0e_offered_bytes\"\xd8\x01\n" +
 	"\x12ReadStreamResponse\x12-\n" +
 	"\x05parts\x18\x01 \x03(\v2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\x124\n" +
@@ -14666,6 +14669,8 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*StreamBroadcastResponse_Data)(nil),
 		(*StreamBroadcastResponse_Failure)(nil),
 	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[54].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[56].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[63].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[65].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[73].OneofWrappers = []any{

@@ -3912,9 +3912,9 @@ type WriteStreamRequest = Message<"hedgerow.v1.WriteStreamRequest"> & {
     /**
      * Whether you follow `full` with ReadStreamRequest.offered_bytes. The node may then respond with `full` at once.
      *
-     * @generated from field: bool offers = 5;
+     * @generated from field: optional bool offers = 5;
      */
-    offers: boolean;
+    offers?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.WriteStreamRequest.
@@ -3976,16 +3976,16 @@ type ReadStreamRequest = Message<"hedgerow.v1.ReadStreamRequest"> & {
     /**
      * With `sequence` 0: number of a response that you have, and which the node may drop.
      *
-     * @generated from field: uint64 received = 3;
+     * @generated from field: optional uint64 received = 3;
      */
-    received: bigint;
+    received?: bigint | undefined;
     /**
      * With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
      * seconds until the node can take that batch.
      *
-     * @generated from field: uint32 offered_bytes = 4;
+     * @generated from field: optional uint32 offered_bytes = 4;
      */
-    offeredBytes: number;
+    offeredBytes?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ReadStreamRequest.

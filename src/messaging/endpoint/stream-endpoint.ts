@@ -43,7 +43,7 @@ export class StreamEndpoint {
   }
 
   async write(request: WriteStreamRequest, call: ServedCall): Promise<WriteResult> {
-    const { sequence, messages, end, offers } = request;
+    const { sequence, messages, end, offers = false } = request;
     if (sequence === 0n) throw usageError("the batch has no sequence: number the batches from 1");
     const items = new BatchItems(messages);
     this.#checkSizes(items);
@@ -58,7 +58,7 @@ export class StreamEndpoint {
   }
 
   async read(request: ReadStreamRequest, call: ServedCall): Promise<ReadResponse> {
-    const { sequence, received, offeredBytes } = request;
+    const { sequence, received = 0n, offeredBytes = 0 } = request;
     const { clock, maxMessageBytes } = this.options;
     this.#start();
     const poll = new LongPoll(clock, call);

@@ -12,10 +12,13 @@ import { buildWithGoClient, GO_CLIENT } from "./go-kit.ts";
 const TIMEOUT_MS = 600_000;
 /** Lines of `go test -v` that would hide a failure's message. */
 const PROGRESS = /^\s*(=== (RUN|PAUSE|CONT)|--- PASS).*\n/gm;
-/** test/client-rules starts the runner of its table. */
-const GO_TESTS = (
-  (await $`cat ${GO_CLIENT}/*_test.go`.text()).match(/(?<=^func )Test\w+(?=\(t )/gm) ?? []
-).filter((name) => name !== "TestRunnerOfClientRules");
+/** The files for this release of Go. `accept runtimes` runs those for a newer one, and test/client-rules its own runner. */
+const TEST_FILES =
+  await $`go list -f ${"{{range .TestGoFiles}}{{.}} {{end}}{{range .XTestGoFiles}}{{.}} {{end}}"} .`
+    .cwd(GO_CLIENT)
+    .text();
+const TEST_SOURCE = await $`cat ${TEST_FILES.trim().split(" ")}`.cwd(GO_CLIENT).text();
+const GO_TESTS = TEST_SOURCE.match(/(?<=^func )Test\w+(?=\(t )/gm) ?? [];
 
 describe("go test -race", () => {
   let report = "";

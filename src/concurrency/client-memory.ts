@@ -62,7 +62,7 @@ export interface MemoryWaiter {
  * largest request also passes a small budget.
  */
 export class ClientMemory {
-  /** `bulk`: the data of streams and spill batches. No other use is refused for it. */
+  /** `bulk`: the data of streams and spill batches. Of the other uses, only large requests are refused for it. */
   readonly used: Record<MemoryUse | "bulk", number> = {
     watches: 0,
     streams: 0,

@@ -90,7 +90,7 @@ export class WrittenMessages implements Replies {
     }
   }
 
-  /** Resolves with whether a write would get on now. `offeredBytes` is the size of its batch's first message. */
+  /** Resolves with whether a write would make progress now. `offeredBytes` is the size of its batch's first message. */
   async awaitCapacity(offeredBytes: number, poll: LongPoll): Promise<boolean> {
     for (;;) {
       if (this.#end !== null || this.#mayTake(this.#rest.firstBytes || offeredBytes)) return true;

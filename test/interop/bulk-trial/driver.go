@@ -162,6 +162,7 @@ func echoOutcome(ctx context.Context, c command, onFirstEcho func()) (string, er
 func echoOutcomes(ctx context.Context, c command) fields {
 	outcomes := make([]any, c.Streams)
 	var started atomic.Int64
+	var firstEnd sync.Once
 	var all sync.WaitGroup
 	starting := make(chan struct{}, c.AtOnce)
 	for i := range outcomes {
@@ -178,6 +179,7 @@ func echoOutcomes(ctx context.Context, c command) fields {
 				}
 			})
 			outcomes[i] = outcomeOf(fields{"code": outcome}, err)["code"]
+			firstEnd.Do(func() { emit("ended", fields{"code": outcomes[i]}) })
 		}()
 	}
 	all.Wait()

@@ -123,13 +123,17 @@ const METHODS = {
     return await digestOf(replies);
   },
   async Streams(command) {
-    let started = 0;
+    let [started, ended] = [0, 0];
+    const onEnd = (code) => {
+      if (++ended === 1) print("ended", { code });
+      return code;
+    };
     const [all, firstEchoes] = [[], []];
     for (let i = 0; i < command.streams; i++) {
       await firstEchoes[i - command.atOnce];
       firstEchoes[i] = new Promise((resolve) => {
         const onFirstEcho = () => resolve(++started === command.streams && print("started"));
-        all[i] = echoOutcome(command, onFirstEcho).finally(resolve);
+        all[i] = echoOutcome(command, onFirstEcho).then(onEnd).finally(resolve);
       });
     }
     return { outcomes: await Promise.all(all) };

@@ -154,6 +154,7 @@ class Driver:
 
     def _echo_outcomes(self, command: Fields) -> list[str]:
         started, starting = itertools.count(1), threading.Semaphore(command["atOnce"])
+        ended = itertools.count(1)
 
         def on_first_echo() -> None:
             starting.release()
@@ -162,7 +163,10 @@ class Driver:
 
         def run(_: int) -> str:
             with starting:
-                return self._echo_outcome(command, on_first_echo)
+                outcome = self._echo_outcome(command, on_first_echo)
+            if next(ended) == 1:
+                emit("ended", code=outcome)
+            return outcome
 
         with ThreadPoolExecutor(command["streams"]) as pool:
             return list(pool.map(run, range(command["streams"])))

@@ -36,11 +36,16 @@ for (const [from, to] of PAIRS) {
       let outcomes: Record<string, number> | null = null;
       const load = { streams: STREAMS, atOnce: 25, count: 2, bytes: 100, idleMs: TIMEOUT_MS };
       const ended = runEchoes(sender, load).then((counts) => (outcomes = counts));
-      await until("all have an echo", () => sender.has("started") || outcomes, TIMEOUT_MS);
+      await until(
+        "all have an echo",
+        () => sender.has("started") || sender.has("ended"),
+        TIMEOUT_MS,
+      );
       await Bun.sleep(SETTLING_MS);
       const percents = await cpuPercents([sender, handler, ...cluster.nodes]);
       console.log(`CPU of sender, handler, nodes: ${percents} %; peak memory ${peaksMib()} MiB`);
-      expect(outcomes).toBeNull();
+      const earlyEnd = sender.has("ended") ? await sender.next("ended") : null;
+      expect(earlyEnd).toBeNull();
       expect(Math.max(...percents)).toBeLessThanOrEqual(MAX_PERCENT);
 
       leader.signal("SIGSTOP");

@@ -32,6 +32,8 @@ import type { LogClock } from "./log-clock.ts";
 
 /** Limits of one batch. Rows and conditions count as items. A larger write goes alone. */
 const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
+/** A write up to this size may overtake larger ones of other keys. */
+const SMALL_WRITE_BYTES = 16 * 1024;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
 /** Target rate of background writes. With a distant replica each commit takes more of them, unless rows are slow. */
@@ -107,6 +109,8 @@ export class Committer {
   #queue: QueuedWrite[] = [];
   #inFlight: readonly QueuedWrite[] = [];
   #isFlushing = false;
+  /** Whether the last batch has reached its limit of bytes. */
+  #wasFull = false;
   /** Durations of the last batches, newest first. */
   readonly #lastBatchesMs: number[] = [0];
   readonly #deadlines: Deadlines<QueuedWrite>;
@@ -187,7 +191,13 @@ export class Committer {
     this.#isFlushing = false;
   }
 
+  /** After a full batch the small writes get one of their own, so that a backlog of large values delays no job or permit. */
   #takeBatch(): QueuedWrite[] {
+    const small = this.#wasFull ? this.#takeWrites(largeWriteFilter()) : [];
+    return small.length > 0 ? small : this.#takeWrites(null);
+  }
+
+  #takeWrites(mustWait: ((queued: QueuedWrite) => boolean) | null): QueuedWrite[] {
     const takenOfKey =
       this.options.format.versionsPerKey === "any" ? null : new Map<string, number>();
     const batch: QueuedWrite[] = [];
@@ -199,6 +209,7 @@ export class Committer {
       const key = queued.rows[0]?.key ?? "";
       const taken = takenOfKey?.get(key) ?? 0;
       if (
+        mustWait?.(queued) ||
         taken === WRITES_PER_KEY ||
         (queued.background !== null && rowsLeft[queued.background] <= 0)
       ) {
@@ -213,6 +224,7 @@ export class Committer {
       batch.push(queued);
     }
     this.#queue = skipped.concat(this.#queue.slice(batch.length + skipped.length));
+    this.#wasFull = mustWait === null && bytes > BATCH.bytes;
     return batch;
   }
 
@@ -459,6 +471,17 @@ function rowsOf(write: Write, { self, random, hasState }: CommitterOptions): Ent
   if (hasState)
     for (const alarm of droppedAlarms(write, hasState)) rows.push(rowOf(alarm, random.id()));
   return rows;
+}
+
+/** Returns a test for the writes of a queue, in order: whether one is large, or shares a key with an earlier match. */
+function largeWriteFilter(): (queued: QueuedWrite) => boolean {
+  const matchedKeys = new Set<string>();
+  return ({ bytes, rows, write }) => {
+    const keys = [...rows, ...write.conditions].map(({ key }) => key);
+    if (bytes <= SMALL_WRITE_BYTES && !keys.some((key) => matchedKeys.has(key))) return false;
+    for (const key of keys) matchedKeys.add(key);
+    return true;
+  };
 }
 
 function timeoutFor(writes: readonly QueuedWrite[]): number {

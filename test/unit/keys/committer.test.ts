@@ -139,6 +139,24 @@ test("a commit has at most 4 MiB", async () => {
   expect(batches.map(({ length }) => length)).toEqual([2, 1]);
 });
 
+test("behind a backlog of large values small writes get every other commit, but overtake no write of their key", async () => {
+  const { batches, put, pass, answer } = start();
+  for (const id of ["a", "b", "c"]) put(id.repeat(3_000_000), { id, key: id });
+  put("small");
+  put("newer", { key: "c" });
+  await pass(0);
+  await answer();
+  put("late");
+  for (let i = 0; i < 3; i++) await answer();
+  expect(batches.map((values) => values.map((value) => value.slice(0, 5)))).toEqual([
+    ["aaaaa"],
+    ["small"],
+    ["bbbbb"],
+    ["late"],
+    ["ccccc", "newer"],
+  ]);
+});
+
 test("background writes are queued first: a later put overtakes those beyond their share", async () => {
   const { batches, put, putInBackground, pass, answer } = start();
   for (const value of "abcdefgh") putInBackground(value);

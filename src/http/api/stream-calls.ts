@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { HedgerowNode } from "../../api/node.ts";
+import { BulkTurnstile } from "../../concurrency/bulk-turnstile.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
@@ -10,6 +11,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 import { LongPoll } from "../../messaging/endpoint/long-poll.ts";
+import type { ReadResponse } from "../../messaging/endpoint/read-responses.ts";
 import type { StreamEndpoint } from "../../messaging/endpoint/stream-endpoint.ts";
 import { checkMetadata } from "../../messaging/streams.ts";
 import { addressIn } from "../../node/call-forwarder.ts";
@@ -55,13 +57,17 @@ export class StreamCalls {
     const { forwarder } = options.parts;
     const { maxCalls, maxStreams } = options.limits;
     this.#polls = new CallGate(Math.max(maxCalls, CALLS_PER_STREAM * maxStreams));
+    const turnstile = new BulkTurnstile(options.clock);
     const byId = { noun: "stream", idOf: ({ stream }: { readonly stream: string }) => stream };
     const write = forwarder.route({
       ...byId,
       method: writeStream,
       handle: async (request, call) => {
         if (request.end && this.#findHandler(request.stream)) throw handlerEndsError();
-        return await this.#serve(request.stream, (endpoint) => endpoint.write(request, call));
+        const bytes = request.messages?.values.length ?? 0;
+        const result = await this.#serve(request.stream, (to) => to.write(request, call));
+        await turnstile.pass(bytes);
+        return result;
       },
     });
     const reads = [
@@ -74,8 +80,11 @@ export class StreamCalls {
       forwarder.route({
         ...byId,
         method: readStream,
-        handle: async (request, call) =>
-          await this.#serve(request.stream, (endpoint) => endpoint.read(request, call)),
+        handle: async (request, call) => {
+          const response = await this.#serve(request.stream, (from) => from.read(request, call));
+          await turnstile.pass(bytesOf(response));
+          return response;
+        },
       }),
     ];
     const close = forwarder.route({
@@ -227,6 +236,10 @@ function ignoringGone({ method, handle }: PeerRoute): PeerRoute {
     return {};
   };
   return { method, handle: (request, call) => handle(request, call).catch(ignore) };
+}
+
+function bytesOf({ parts = [] }: ReadResponse): number {
+  return parts.reduce((sum, { messages }) => sum + (messages?.values?.length ?? 0), 0);
 }
 
 /** Throws `invalid_argument`. */

@@ -24,6 +24,7 @@
 // each driver its own names. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";
 import {
+  RELEASE_32E72245,
   RELEASE_91C23CB3,
   RELEASE_DD91C41B,
   RELEASES_WITH_BATCHES,
@@ -297,7 +298,10 @@ export function clientBenchmark(store: string, startStore: StartStore): Benchmar
       ...topicCases(startStore),
     ],
     mayKeepServers: true,
-    judge: (results) => meanAtLeastOf(results, OURS, 0.95, RELEASE_DD91C41B.name),
+    judge: (results) => [
+      ...meanAtLeastOf(results, OURS, 0.95, RELEASE_DD91C41B.name),
+      ...meanAtLeastOf(results, OURS, 0.97, RELEASE_32E72245.name),
+    ],
     overview(results) {
       const figures = figuresOf(results);
       return figures.length === 0 ? null : figuresTable(figures);

@@ -19,6 +19,7 @@ const BENCHMARKS: Benchmarks = {
   put: () => import("./cases/put.ts"),
   get: () => import("./cases/get.ts"),
   client: () => import("./cases/client/client.ts"),
+  network: () => import("./cases/network/network.ts"),
   expiry: () => import("./cases/expiry.ts"),
   prefix: () => import("./cases/prefix.ts"),
   send: () => import("./cases/send.ts"),
@@ -55,6 +56,7 @@ const ON_POSTGRES: Benchmarks = {
   put: () => import("./cases/postgres/put.ts"),
   get: () => import("./cases/postgres/get.ts"),
   client: () => import("./cases/postgres/client.ts"),
+  network: () => import("./cases/network/network.ts"),
   expiry: () => import("./cases/postgres/expiry.ts"),
   prefix: () => import("./cases/postgres/prefix.ts"),
   failover: () => import("./cases/postgres/failover.ts"),
@@ -202,7 +204,7 @@ async function main(): Promise<void> {
     const caseOptions = {
       ...options,
       maxWarmUpSeconds,
-      ...(flags["keep-servers"] && { keptServers }),
+      ...((flags["keep-servers"] || benchmark.keepsServers) && { keptServers }),
     };
     print(`\n${name}: ${benchmark.summary}`);
     const cases: CaseResult[] = [];

@@ -15,6 +15,8 @@ export type WorkName =
   | "seldom put"
   | "seldom get"
   | "seldom lock"
+  | "random put"
+  | "random put by clients"
   | "hand-over"
   | "beside waits"
   | "beside 2 MiB";
@@ -80,6 +82,8 @@ const FILLERS = 64;
 const HOLD_MS = 150;
 /** The pause of a seldom caller, after which its connection is still open but the processors are idle. */
 const SELDOM_MS = 100;
+/** The mean pause of a caller whose puts come at random. */
+const RANDOM_PAUSE_MS = 40;
 /** A fixed pace gives all contenders the same load beside their calls. */
 const BESIDE_MS = 250;
 const WAIT_MS = 5_000;
@@ -160,6 +164,17 @@ async function watchWork(job: Job, client: Client, watcherClient: Connect): Prom
 
 const seldom = (work: Work): Work => ({ ...work, before: () => sleep(SELDOM_MS) });
 
+/** `callerClient` returns the client of each caller. */
+async function randomPutWork(job: Job, other: Client, callerClient: Connect): Promise<Work> {
+  const clients = await Promise.all(Array.from({ length: job.callers }, callerClient));
+  const works = clients.map((client) => putWork(job, client, other));
+  return {
+    ...putWork(job, other, other),
+    before: () => sleep(-Math.log(1 - Math.random()) * RANDOM_PAUSE_MS),
+    call: (caller, n) => (works[caller] as Work).call(caller, n),
+  };
+}
+
 /** Waits for a lock, which `holder` keeps for WAIT_MS. */
 async function waitForHolder(waiter: Client, holder: Client, name: string): Promise<void> {
   const release = await holder.lock(name);
@@ -235,6 +250,8 @@ const WORKS: Record<WorkName, PrepareWork> = {
     return seldom({ call: () => read(client, "name", 0) });
   },
   "seldom lock": async (job, client, other) => seldom(lockWork(job, client, other, Infinity)),
+  "random put": (job, client, other) => randomPutWork(job, other, async () => client),
+  "random put by clients": (job, _, other, connect) => randomPutWork(job, other, connect),
   async "hand-over"(_, client, other) {
     const wait = (by: Client): Promise<Release> => by.waitForLock?.("name") ?? by.lock("name");
     let release = await wait(client);
@@ -286,14 +303,16 @@ export async function prepareWork(
   return async (seconds) => {
     const latencies = new Histogram();
     const [started, cpuBefore] = [performance.now(), process.cpuUsage()];
-    let calls = 0;
+    let [calls, totalMs] = [0, 0];
     const calling = inParallel(job.callers, async (caller) => {
       let n = counts[caller] ?? 0;
       do {
         if (work.before !== undefined) await work.before(caller, n);
         const before = performance.now();
         await work.call(caller, n++);
-        latencies.record(performance.now() - before);
+        const latencyMs = performance.now() - before;
+        latencies.record(latencyMs);
+        totalMs += latencyMs;
         calls++;
       } while (performance.now() < started + seconds * 1_000);
       counts[caller] = n;
@@ -302,6 +321,7 @@ export async function prepareWork(
     await Promise.all(counts.map((count, caller) => work.verify?.(caller, count - 1)));
     return {
       perSecond: calls / (elapsedMs / 1_000),
+      meanMs: totalMs / calls,
       p50Ms: latencies.quantile(0.5),
       p99Ms: latencies.quantile(0.99),
       cpuUs: (cpu.user + cpu.system) / calls,

@@ -7,6 +7,7 @@ threads they call the blocking client, so they never suspend.
 import asyncio
 import itertools
 import json
+import random
 import sys
 import time
 from collections.abc import Awaitable, Callable, Coroutine
@@ -24,6 +25,7 @@ NEW_NAMES = sys.maxsize
 FILLERS = 64
 HOLD_SECONDS = 0.15
 TTL_SECONDS = 3_600
+RANDOM_PAUSE_SECONDS = 0.04
 BESIDE_SECONDS = 0.25
 WAIT_SECONDS = 5
 LARGE_VALUE_LENGTH = 2**21
@@ -194,6 +196,15 @@ async def put_work(job: Job, client: Client, other: Client) -> Work:
     )
 
 
+async def random_put_work(job: Job, client: Client, other: Client) -> Work:
+    clients = [client if job.work == "random put" else type(client)(job) for _ in range(job.callers)]
+    return Work(
+        lambda caller, n: clients[caller].put(job.own_name(KEYS, caller, n), value_at(n)),
+        lambda caller, n: read(other, job.own_name(KEYS, caller, n), n),
+        lambda caller, n: client.sleep(random.expovariate(1 / RANDOM_PAUSE_SECONDS)),
+    )
+
+
 async def get_work(job: Job, client: Client, other: Client) -> Work:
     def call(caller: int, n: int) -> Awaitable[object]:
         i = (n * job.callers + caller) % KEYS
@@ -340,6 +351,8 @@ WORKS: dict[str, Callable[[Job, Client, Client], Awaitable[Work]]] = {
     "new lock": lock_work,
     "used lock": lock_work,
     "watch": watch_work,
+    "random put": random_put_work,
+    "random put by clients": random_put_work,
     "hand-over": hand_over_work,
     "beside waits": beside_waits_work,
     "beside 2 MiB": beside_large_values_work,
@@ -380,7 +393,8 @@ async def measure(client: Client, work: Work, counts: list[int], seconds: float)
     await client.in_parallel(len(counts), verify)
     latencies.sort()
     p50, p99 = (latencies[int(calls * share)] * 1e3 for share in (0.5, 0.99))
-    return {"perSecond": calls / elapsed, "p50Ms": p50, "p99Ms": p99, "cpuUs": cpu / calls * 1e6}
+    mean = sum(latencies) / calls * 1e3
+    return {"perSecond": calls / elapsed, "meanMs": mean, "p50Ms": p50, "p99Ms": p99, "cpuUs": cpu / calls * 1e6}
 
 
 async def drive(connect: Callable[[Job], Client], job: Job, read_line: Callable[[], Awaitable[str]]) -> None:

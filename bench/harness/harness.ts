@@ -55,6 +55,8 @@ export interface Benchmark {
   readonly cases: readonly Case[];
   /** Whether its contenders can keep their servers from case to case. */
   readonly mayKeepServers?: boolean;
+  /** Whether they keep their servers also without `--keep-servers`. */
+  readonly keepsServers?: boolean;
   /** Returns one table of all measured cases, which is printed last. Null if no case belongs in it. */
   overview?(results: readonly CaseResult[]): string | null;
   /** Judges the targets that span all measured cases. They are printed last. */

@@ -10,6 +10,7 @@ import { hedgerowBinary } from "../../harness/binary.ts";
 import type { BulkJob } from "../../contenders/bulk-work.ts";
 import type { Job, WorkName } from "../../contenders/client-work.ts";
 import type { TopicJob } from "../../contenders/topic-work.ts";
+import type { NetworkJob } from "../../contenders/network-job.ts";
 import { NotHere, type Running, type Sample } from "../../harness/harness.ts";
 import {
   contenderPath,
@@ -126,7 +127,7 @@ export function pythonDriver(style: PythonStyle): BuildDriver {
 /** Starts a driver, and waits until it has prepared its work. */
 export async function startDriver(
   command: readonly string[],
-  job: DriverJob | TopicJob | BulkJob,
+  job: DriverJob | TopicJob | BulkJob | NetworkJob,
 ): Promise<Driver> {
   const child = Bun.spawn([...command, JSON.stringify(job)], { stdin: "pipe", stderr: "inherit" });
   track(child);

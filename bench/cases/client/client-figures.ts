@@ -57,7 +57,7 @@ function wholeNumber(value: number): string {
 }
 
 /** The first cell of each column is its title. */
-function markdownTable(columns: readonly (readonly string[])[]): string {
+export function markdownTable(columns: readonly (readonly string[])[]): string {
   const padded = columns.map(([title = "", ...cells]) => {
     const width = Math.max(title.length, ...cells.map((cell) => cell.length));
     return [title, "-".repeat(width), ...cells].map((cell) => cell.padEnd(width));

@@ -16,6 +16,8 @@ export type Signal = "SIGKILL" | "SIGSTOP" | "SIGTERM";
 export interface Member {
   /** URL of its listener for clients. */
   readonly url: string;
+  /** Port of its listener for other members. */
+  readonly peerPort: number;
   /** The command that starts the member, also after a kill. */
   readonly command: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;

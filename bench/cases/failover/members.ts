@@ -49,6 +49,7 @@ export async function hedgerowMembers(
     const client = createClient({ addresses: url });
     return {
       url,
+      peerPort: node.peerPort,
       command: [binary, ...serveArguments(node)],
       environment: { SPANNER_EMULATOR_HOST: emulator },
       ready: async () => (await post(`${api}/Status`, {})) !== null,
@@ -80,6 +81,7 @@ export async function etcdMembers(folder: string, program = "etcd"): Promise<Mem
   const ids = new Map<unknown, number>();
   return nodes.map(({ name, client, peer }, number) => ({
     url: client,
+    peerPort: Number(new URL(peer).port),
     command: [
       [program, `--name=${name}`, `--data-dir=${join(folder, name)}`, "--log-level=error"],
       [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],

@@ -46,8 +46,13 @@ func measure(w work, counts []int, seconds float64) map[string]float64 {
 	}
 	all := slices.Concat(latencies...)
 	slices.Sort(all)
+	var total time.Duration
+	for _, latency := range all {
+		total += latency
+	}
 	return map[string]float64{
 		"perSecond": float64(len(all)) / elapsed.Seconds(),
+		"meanMs":    total.Seconds() * 1e3 / float64(len(all)),
 		"p50Ms":     all[len(all)/2].Seconds() * 1e3,
 		"p99Ms":     all[len(all)*99/100].Seconds() * 1e3,
 		"cpuUs":     cpu.Seconds() * 1e6 / float64(len(all)),

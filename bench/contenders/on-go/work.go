@@ -3,6 +3,7 @@ package main
 import (
 	"log"
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ const (
 	fillers          = 64
 	hold             = 150 * time.Millisecond
 	seldomPause      = 100 * time.Millisecond
+	randomPause      = 40 * time.Millisecond
 	besidePace       = 250 * time.Millisecond
 	waitTime         = 5 * time.Second
 	largeValueLength = 2 << 20
@@ -119,6 +121,19 @@ func seldom(w work) work {
 	return w
 }
 
+// randomPutWork calls callerClient for the client of each caller.
+func randomPutWork(j job, other client, callerClient func() client) work {
+	puts := make([]work, j.Callers)
+	for caller := range puts {
+		puts[caller] = putWork(j, callerClient(), other)
+	}
+	return work{
+		before: func(int, int) { time.Sleep(time.Duration(rand.ExpFloat64() * float64(randomPause))) },
+		call:   func(caller, n int) { puts[caller].call(caller, n) },
+		verify: puts[0].verify,
+	}
+}
+
 // waitForHolder waits for a lock, which holder keeps for waitTime.
 func waitForHolder(waiter, holder client, name string) {
 	release, granted := holder.lock(name), make(chan func(), 1)
@@ -175,6 +190,10 @@ var works = map[string]func(j job, c, other client) work{
 		return seldom(work{call: func(int, int) { read(c, "name", 0) }})
 	},
 	"seldom lock": func(j job, c, other client) work { return seldom(lockWork(j, c, other, newNames)) },
+	"random put":  func(j job, c, other client) work { return randomPutWork(j, other, func() client { return c }) },
+	"random put by clients": func(j job, _, other client) work {
+		return randomPutWork(j, other, func() client { return clients[j.Client](j.URL) })
+	},
 	"hand-over": func(_ job, c, other client) work {
 		var releasing sync.WaitGroup
 		release, granted := c.lock("name"), make(chan func(), 1)

@@ -83,6 +83,7 @@ test.each<[WorkName, string, Fault]>([
   ["seldom put", "a key lacks its value", () => ({ put: doNothing })],
   ["seldom get", "a key lacks its value", () => ({ get: async () => undefined })],
   ["seldom lock", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
+  ["random put by clients", "a key lacks its value", () => ({ put: doNothing })],
   ["hand-over", "a lock has two holders", () => ({ lock: async () => doNothing })],
   ["beside waits", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
   [

@@ -74,6 +74,14 @@ test("--against leaves Hedgerow and the named contender", async () => {
   expect(stdout.match(/^\S.*?(?= +(ours|peer) +not measured)/gm)).toEqual(["ours", "generated"]);
 });
 
+test("without its programs the benchmark network measures nothing, and names the first that is missing", async () => {
+  const { stdout, code } = await bench("network");
+  expect(code).toBe(0);
+  expect(stdout).toMatch(/^ours +ours +not measured: .*is not installed/m);
+  expect(stdout).toMatch(/target .*at least 0.45 of ours, locks: not measured/);
+  expect(stdout).not.toMatch(/, (met|MISSED)$/m);
+});
+
 test("an unknown optional contender is rejected, and the known ones are listed", async () => {
   expect(await bench("client", "--with", "redis")).toMatchObject({
     code: 1,

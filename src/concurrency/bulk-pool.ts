@@ -7,11 +7,15 @@ const AHEAD_SHARE = 1 / 2;
 /** Share of a pool that its streams divide among their batches. */
 const BATCHES_SHARE = 1 / 4;
 const MIN_BATCH_BYTES = 8 * 1024;
+/** Milliseconds for which a full pool admits no waiter before its data counts as stalled. */
+export const POOL_STALL_MS = 2_000;
 
 export interface BulkPoolOptions {
   readonly clock: Clock;
   /** Infinity without a container's limit. */
   readonly limit: () => number;
+  /** Whether the node has memory for a stalled pool beyond its limit. */
+  readonly mayGrow: () => boolean;
   /** Counts a change of the used bytes in the node's budget. */
   readonly onChange: (bytes: number) => void;
   /** Called when work begins to wait for memory. */
@@ -41,6 +45,9 @@ interface Waiter {
 /**
  * The memory of one stage of bulk data. Data that a reader waits for may use all of it, and other data only half. So
  * stalled streams leave capacity for running ones. Work of any size is admitted while the pool is below its limit.
+ *
+ * A stream may also stall after it has asked for data. If such streams fill the pool, it grows by one reservation, which
+ * the running streams take in turns.
  */
 export class BulkPool {
   /** Number of the streams that use this pool. */
@@ -48,6 +55,11 @@ export class BulkPool {
   #used = 0;
   readonly #waiters = new Set<Waiter>();
   #admission: Timer | null = null;
+  /** The bytes that the pool held at its last stall; 0 once it has been below its limit again. */
+  #stalledBytes = 0;
+  #stall: Timer | null = null;
+  /** The messages of `hold`, with the number of their holders. */
+  readonly #holders = new Map<Uint8Array, number>();
 
   constructor(private readonly options: BulkPoolOptions) {}
 
@@ -61,7 +73,7 @@ export class BulkPool {
   }
 
   get isBelowLimit(): boolean {
-    return this.#used < this.options.limit();
+    return this.#used < this.options.limit() || this.#used <= this.#stalledBytes;
   }
 
   /** Bytes that each stream may hold for a waiting reader, even in a full pool. */
@@ -74,7 +86,22 @@ export class BulkPool {
   change(bytes: number): void {
     this.#used += bytes;
     this.options.onChange(bytes);
+    if (this.#stalledBytes > 0 && this.#used < this.options.limit()) this.#stalledBytes = 0;
     if (bytes < 0) this.admitSoon();
+  }
+
+  /** Counts a message until the returned function is called, and only once for all that hold it at the same time. */
+  hold(message: Uint8Array): () => void {
+    const { length } = message;
+    const earlier = this.#holders.get(message) ?? 0;
+    this.#holders.set(message, earlier + 1);
+    if (earlier === 0) this.change(length);
+    return () => {
+      const others = (this.#holders.get(message) as number) - 1;
+      if (others > 0) return void this.#holders.set(message, others);
+      this.#holders.delete(message);
+      this.change(-length);
+    };
   }
 
   /** Takes the bytes at once, or else in FIFO order. Only in that case it calls `onGranted`. */
@@ -84,6 +111,7 @@ export class BulkPool {
       this.change(bytes);
     } else {
       this.#waiters.add(waiter);
+      if (this.#waiters.size === 1) this.#restartStall();
       this.options.onWait();
     }
     return {
@@ -92,6 +120,7 @@ export class BulkPool {
       },
       release: () => {
         this.#waiters.delete(waiter);
+        if (this.#waiters.size === 0) this.#stall?.cancel();
         if (waiter.isGranted) this.change(-bytes);
         waiter.isGranted = false;
       },
@@ -106,10 +135,22 @@ export class BulkPool {
       for (const waiter of this.#waiters) {
         if (!this.isBelowLimit) return;
         this.#waiters.delete(waiter);
+        this.#restartStall();
         waiter.isGranted = true;
         this.change(waiter.bytes);
         waiter.onGranted();
       }
+    });
+  }
+
+  #restartStall(): void {
+    const { clock, mayGrow } = this.options;
+    this.#stall?.cancel();
+    if (this.#waiters.size === 0) return;
+    this.#stall = clock.schedule(POOL_STALL_MS, () => {
+      if (mayGrow()) this.#stalledBytes = this.#used;
+      this.#restartStall();
+      this.admitSoon();
     });
   }
 }

@@ -30,6 +30,8 @@ const BULK_SHARES = {
   openStreams: 0.25,
   /** Each of the four stages of their messages. */
   stage: 0.12,
+  /** All pools together, for a stalled stage that grows beyond its share. */
+  beforeGrowth: 0.5,
   /** The batches of streams and spill stores while they arrive. */
   batches: 0.25,
   /** Reserved and unread replies to unary calls. */
@@ -82,6 +84,8 @@ export class ClientMemory {
   #error: HedgerowError | null = null;
   /** Bytes of all uses but `bulk`. */
   #total = 0;
+  /** The part of `bulk` that is in pools. */
+  #pooledBytes = 0;
   #shortAt = -Infinity;
   #warnedAt = -Infinity;
 
@@ -100,6 +104,11 @@ export class ClientMemory {
   /** Infinity without a container's limit. */
   get limit(): number {
     return this.#limit;
+  }
+
+  /** The lowest limit of the container that has memory for full spill stores, the node and the minimum budget. */
+  get neededBytes(): number {
+    return this.limits.spillBytes + NODE_BYTES + MIN_BYTES / LIVE_SHARE;
   }
 
   /** Follows a new limit of the container. Work beyond a lower budget continues. */
@@ -236,7 +245,11 @@ export class ClientMemory {
     return new BulkPool({
       clock: this.clock,
       limit: () => this.limit * share,
-      onChange: (bytes) => this.countBulk(bytes),
+      mayGrow: () => this.#pooledBytes < this.limit * BULK_SHARES.beforeGrowth,
+      onChange: (bytes) => {
+        this.#pooledBytes += bytes;
+        this.countBulk(bytes);
+      },
       onWait: () => this.#warn(),
     });
   }

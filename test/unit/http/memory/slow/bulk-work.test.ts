@@ -7,12 +7,15 @@ import { RawStream } from "../../../../kit/http/raw-stream.ts";
 import { failureOf, until } from "../../../../kit/wait.ts";
 import { MIB, REFUSAL, startSmallNode } from "./small-node.ts";
 
-/** Its handler replies with each message's start, or with `echo` all of it. With `paused` it first waits for `resume`. */
+/** Its handler replies with each message's start, or with `echo` all of it. With `paused` it first waits for `resume`, and with `pausesLater` after one message. */
 async function startStreamNode() {
   const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
   const onStream: StreamHandler = async function* (messages, { metadata }) {
     if (metadata.paused) await resumed;
-    for await (const message of messages) yield metadata.echo ? message : message.subarray(0, 8);
+    for await (const message of messages) {
+      yield metadata.echo ? message : message.subarray(0, 8);
+      if (metadata.pausesLater) await resumed;
+    }
   };
   const small = await startSmallNode(undefined, onStream);
   const api = small.listeners.client("Connect");
@@ -55,6 +58,19 @@ test("stalled streams of large messages stop neither other work nor a running st
   await leaveAndExpectNoBytes();
 });
 
+test("streams that stall with credit, and then hold a large message each, stop no running stream", async () => {
+  const { transfer, resume, memory, leaveAndExpectNoBytes } = await startStreamNode();
+  memory.handlers.incoming.change(MIB); // it takes only what a handler waits for
+  const large = ["1".padEnd(MIB)];
+  const stalled = numbers(2).map(() => transfer([["0"], large], { pausesLater: "yes" }));
+  await until("their messages fill the stage", () => !memory.senders.outgoing.isBelowLimit);
+  expect(await transfer([large, large])).toEqual(["1", "1", "end"]);
+  memory.handlers.incoming.change(-MIB);
+  resume();
+  for (const replies of await Promise.all(stalled)) expect(replies).toEqual(["0", "1", "end"]);
+  await leaveAndExpectNoBytes();
+});
+
 test("echo streams with more data than their share all complete, also after watches have filled the node", async () => {
   const { transfer, resume, memory, leaveAndExpectNoBytes } = await startStreamNode();
   const batch = numbers(25).map((each) => each.padEnd(10_000));
@@ -90,15 +106,17 @@ test.each(["Put", "SpillAppend", "WriteStream"])(
   },
 );
 
-test("unread streams of StreamToLeader count as bulk work, and other work passes", async () => {
-  const { connect, memory, expectOtherWorkPasses, leaveAndExpectNoBytes } = await startStreamNode();
+test("unread streams of StreamToLeader count as bulk work, and stop neither other work nor large replies", async () => {
+  const { connect, transfer, memory, expectOtherWorkPasses, leaveAndExpectNoBytes } =
+    await startStreamNode();
   const messages = [{ open: { metadata: { echo: "yes" } } }, { data: btoa("x".repeat(MIB / 2)) }];
   const body = Buffer.concat(messages.map((each) => envelope(Buffer.from(JSON.stringify(each)))));
   const type = { "content-type": "application/connect+json" };
   for (let i = 0; i < 4; i++) connect().request("StreamToLeader", type).write(body);
-  await until("replies wait for their clients", () => !memory.senders.incoming.isAmple);
+  await until("replies wait for their clients", () => !memory.senders.incoming.isBelowLimit);
   expect(memory.used).toMatchObject({ responses: 0 });
   await expectOtherWorkPasses();
+  expect(await transfer([["0".padEnd(MIB)]], { echo: "yes" })).toEqual(["0", "end"]);
   await leaveAndExpectNoBytes();
 });
 

@@ -1,0 +1,56 @@
+import { expect, test } from "bun:test";
+import { POOL_STALL_MS } from "../../../src/concurrency/bulk-pool.ts";
+import { ClientMemory } from "../../../src/concurrency/client-memory.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+
+const MIB = 2 ** 20;
+const MESSAGE_BYTES = 4 * MIB;
+
+/** A stage at 512Mi, which five stalled messages have filled. */
+function stalledPool() {
+  const clock = new ManualClock();
+  const limits = { containerBytes: 512 * MIB, spillBytes: 128 * MIB };
+  const memory = new ClientMemory(clock, silentLogger, limits);
+  const pool = memory.senders.outgoing;
+  const reserve = (count: number) =>
+    Array.from({ length: count }, () => pool.reserve(MESSAGE_BYTES, () => {}));
+  return { clock, memory, pool, reserve, stalled: reserve(5) };
+}
+
+test("after stalled streams have filled a pool, running ones take turns without another delay", () => {
+  const { clock, reserve } = stalledPool();
+  const running = reserve(3);
+  const granted = () => running.map(({ isGranted }) => isGranted);
+  clock.pass(POOL_STALL_MS - 1);
+  expect(granted()).toEqual([false, false, false]);
+  clock.pass(1);
+  expect(granted()).toEqual([true, false, false]);
+  running[0]?.release();
+  clock.pass(0);
+  expect(granted()).toEqual([false, true, false]);
+  for (const each of running) each.release();
+  clock.pass(0);
+  expect(clock.timers.size).toBe(0);
+});
+
+test("a stalled pool grows only until the pools have half of the budget, and then returns to its share", () => {
+  const { clock, memory, reserve, stalled } = stalledPool();
+  const more = reserve(100);
+  clock.pass(100 * POOL_STALL_MS);
+  expect(memory.used.bulk).toBe(memory.limit / 2);
+  for (const each of [...stalled, ...more]) each.release();
+  expect(reserve(10).filter(({ isGranted }) => isGranted)).toHaveLength(5);
+});
+
+test("a message that several streams hold counts once, until the last one has sent it", () => {
+  const memory = new ClientMemory(new ManualClock(), silentLogger);
+  const message = new Uint8Array(1_000);
+  const releases = [1, 2].map(() => memory.senders.outgoing.hold(message));
+  const counted = releases.map((release) => {
+    const { bulk } = memory.used;
+    release();
+    return bulk;
+  });
+  expect([...counted, memory.used.bulk]).toEqual([1_000, 1_000, 0]);
+});

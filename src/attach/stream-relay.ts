@@ -121,6 +121,7 @@ export class StreamRelay {
       clock: this.parts.runtime.clock,
       input: messages,
       branches: count,
+      pool: this.parts.node.clientMemory.handlers.incoming,
       stallMs: STALL_MS,
       onStalled: () => {
         for (const delivery of deliveries) delivery.fail(stalledError("an attached process"));
@@ -129,6 +130,8 @@ export class StreamRelay {
     const deliveries = branches.map((branch) =>
       this.#newDelivery(kind, branch as Replies, context),
     );
+    // A process that has never called for the stream leaves its branch unread.
+    for (const branch of branches) leaveAtEnd(context.signal, () => void branch.return());
     return deliveries;
   }
 

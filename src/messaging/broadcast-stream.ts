@@ -1,4 +1,4 @@
-import type { BulkPool } from "../concurrency/bulk-pool.ts";
+import type { StreamPools } from "../concurrency/bulk-pool.ts";
 import { HedgerowError } from "../errors.ts";
 import type { Address, Replies, StreamCallOptions, PeerStreamInput } from "../rpc/port.ts";
 import { interruptedError } from "../rpc/refusals.ts";
@@ -16,8 +16,8 @@ interface BroadcastStream {
   readonly lifetime: Operation;
   readonly clock: Clock;
   readonly input: PeerStreamInput;
-  /** Counts the replies that wait for the reader. */
-  readonly pool?: BulkPool | undefined;
+  /** Count the messages that wait for a member, and the replies that wait for the reader. */
+  readonly pools?: StreamPools | undefined;
   /** Called when the input yields a message after all streams have ended. */
   readonly onLateMessage?: (() => void) | undefined;
   readonly targets: readonly Address[];
@@ -31,13 +31,14 @@ interface BroadcastStream {
  * pace: at most one reply per member waits for the reader.
  */
 export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply> {
-  const { clock, input, lifetime, targets, pool } = stream;
+  const { clock, input, lifetime, targets, pools } = stream;
   const replies = new Mailbox<BroadcastReply>({ onLeave: () => lifetime.abandon() });
   const members = targets.map(() => new AbortController());
   const { branches } = new FanOut({
     clock,
     input,
     branches: targets.length,
+    pool: pools?.outgoing,
     stallMs: STALL_MS,
     onLateMessage: stream.onLateMessage,
     onStalled: (index) => members[index]?.abort(stalledError("the member")),
@@ -53,11 +54,12 @@ export function broadcastStream(stream: BroadcastStream): Mailbox<BroadcastReply
   const follow = async (node: Address, index: number) => {
     const branch = branches[index] as (typeof branches)[number];
     try {
-      const call = { signal: members[index]?.signal, timeoutMs: OPENING_MS };
+      const onMemoryWait = (isWaiting: boolean) => branch.setWaitsForMemory(isWaiting);
+      const call = { signal: members[index]?.signal, timeoutMs: OPENING_MS, onMemoryWait };
       for await (const data of await stream.open(node, branch, call)) {
-        pool?.change(data.length);
+        pools?.incoming.change(data.length);
         await give({ node, data });
-        pool?.change(-data.length);
+        pools?.incoming.change(-data.length);
       }
     } catch (error) {
       await give({ node, error: HedgerowError.from(error) });

@@ -1,3 +1,4 @@
+import type { BulkPool } from "../concurrency/bulk-pool.ts";
 import { HedgerowError } from "../errors.ts";
 import type { PeerStreamInput } from "../rpc/port.ts";
 import { checkMessage, iteratorOf, type InputIterator } from "../peers/link/input.ts";
@@ -21,6 +22,8 @@ interface FanOutOptions {
   readonly clock: Clock;
   readonly input: PeerStreamInput;
   readonly branches: number;
+  /** Counts the messages that wait in branches, and shortens the lead while it is short. */
+  readonly pool?: BulkPool | undefined;
   /** Milliseconds after which a branch that reads nothing is ended, if others wait for it. */
   readonly stallMs: number;
   /** Called when a branch was ended for that reason. */
@@ -37,7 +40,8 @@ export class FanOut {
   #reading = false;
 
   constructor(private readonly options: FanOutOptions) {
-    const newBranch = () => new Branch(() => this.#pull());
+    const pool = options.pool?.isLimited === true ? options.pool : null;
+    const newBranch = () => new Branch(() => this.#pull(), pool);
     this.branches = Array.from({ length: options.branches }, newBranch);
     try {
       this.#source = iteratorOf(options.input);
@@ -86,6 +90,8 @@ export class FanOut {
   #limitStall(branch: Branch): void {
     const { clock, stallMs, onStalled } = this.options;
     branch.stall ??= clock.schedule(stallMs, () => {
+      if (branch.waitsForMemory) return; // the end of that wait restarts the timer
+      if (!branch.isFull) return branch.resetStall(); // its pool has become ample
       void branch.return();
       onStalled(this.branches.indexOf(branch));
     });
@@ -111,24 +117,46 @@ export class Branch extends Mailbox<Message> {
   /** Ends the branch unless its reader takes a message before. */
   stall: Timer | null = null;
   #bytes = 0;
+  #waitsForMemory = false;
 
   /** `pull` reads the next message if a branch waits for it. */
-  constructor(private readonly pull: () => void) {
+  constructor(
+    private readonly pull: () => void,
+    private readonly pool: BulkPool | null,
+  ) {
     super({ onWait: pull, onLeave: pull });
   }
 
   get isFull(): boolean {
-    return this.size >= MAX_AHEAD_MESSAGES || this.#bytes >= MAX_AHEAD_BYTES;
+    const { pool } = this;
+    if (this.size >= MAX_AHEAD_MESSAGES || this.#bytes >= MAX_AHEAD_BYTES) return true;
+    return pool !== null && !pool.isAmple && this.#bytes >= pool.batchBytes;
+  }
+
+  /** Whether a node's lack of memory holds up the reader, which then does not count as stalled. */
+  get waitsForMemory(): boolean {
+    return this.#waitsForMemory;
+  }
+
+  setWaitsForMemory(isWaiting: boolean): void {
+    this.#waitsForMemory = isWaiting;
+    if (!isWaiting) this.resetStall();
   }
 
   add(message: Message): void {
+    const release = typeof message === "string" ? undefined : this.pool?.hold(message);
     this.#bytes += message.length;
     this.put(message, () => {
       this.#bytes -= message.length;
-      if (this.stall === null) return;
-      this.stall.cancel();
-      this.stall = null;
-      this.pull(); // other branches may wait until this one is not full
+      release?.();
+      this.resetStall();
     });
+  }
+
+  resetStall(): void {
+    if (this.stall === null) return;
+    this.stall.cancel();
+    this.stall = null;
+    this.pull(); // other branches may wait until this one is not full
   }
 }

@@ -169,7 +169,7 @@ export class Streams {
     const releaseInput = holdInput(input);
     const pools = this.#poolsOf(input);
     return broadcastStream({
-      pool: pools?.incoming,
+      pools,
       onLateMessage: () => this.#onLateMessage(lifetime.what, input),
       lifetime,
       clock,

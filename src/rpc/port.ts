@@ -126,6 +126,8 @@ export interface StreamCallOptions extends CallOptions {
   readonly allowedPauseMs?: (() => number) | undefined;
   /** Called when the input yields a message after the stream's end, which drops it. */
   readonly onLateMessage?: (() => void) | undefined;
+  /** Called when a reader at either end begins or ceases to wait for a message for which its node lacks the memory. */
+  readonly onMemoryWait?: ((isWaiting: boolean) => void) | undefined;
   /** Limits the memory of this end. Default: only the link's limits. */
   readonly pools?: StreamPools | undefined;
 }

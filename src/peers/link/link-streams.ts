@@ -107,6 +107,7 @@ export class LinkStreams implements StreamTransport {
       allowedPauseMs,
       pools,
       onLateMessage,
+      onMemoryWait,
     }: StreamCallOptions = {},
   ): Promise<Received> {
     const { peer, clock } = this.options;
@@ -118,6 +119,7 @@ export class LinkStreams implements StreamTransport {
       ...kind,
       pools,
       onLateMessage,
+      onMemoryWait,
     });
     this.#streams.set(stream.id, stream);
     this.#count(kind, stream.id);

@@ -40,6 +40,8 @@ interface MultiplexedStreamOptions extends StreamRules {
   readonly hasFixedLimit?: boolean | undefined;
   /** See `ServedStream`. */
   readonly trace?: TraceHeaders | undefined;
+  /** See `StreamCallOptions`. */
+  readonly onMemoryWait?: ((isWaiting: boolean) => void) | undefined;
 }
 
 /**
@@ -57,6 +59,9 @@ export class MultiplexedStream implements ServedStream {
   #hasGotCredit = false;
   /** Credit that the other side's next message needs; 0 if it has not asked. */
   #needed = 0;
+  /** See `StreamFrame.waitsForMemory`: at this end, and at the other. */
+  #waitsForMemory = false;
+  #peerWaitsForMemory = false;
   /** Continues a pump that waits for credit before it reads its source. */
   #onCredit: (() => void) | null = null;
   /** Bytes that this end may still send. The last message may exceed them. */
@@ -148,13 +153,23 @@ export class MultiplexedStream implements ServedStream {
 
   /** Gives the other side more credit. */
   grant(): void {
-    const more =
-      this.#needed > this.#granted && this.#needed > 0
-        ? this.#neededCredit()
-        : this.#windowCredit();
+    const lacksCredit = this.#needed > this.#granted && this.#needed > 0;
+    const more = lacksCredit ? this.#neededCredit() : this.#windowCredit();
+    this.#setWaitsForMemory(lacksCredit && more <= 0 && this.#inbox.isAwaited);
     if (more <= 0 || this.#over) return;
     this.#granted += more;
     this.transport.sendFrame({ stream: this.id, credit: more });
+  }
+
+  #setWaitsForMemory(waitsForMemory: boolean): void {
+    if (waitsForMemory === this.#waitsForMemory || this.#over) return;
+    this.#waitsForMemory = waitsForMemory;
+    if (this.role === "server") this.transport.sendFrame({ stream: this.id, waitsForMemory });
+    else this.#reportMemoryWait();
+  }
+
+  #reportMemoryWait(): void {
+    this.rules.onMemoryWait?.(this.#waitsForMemory || this.#peerWaitsForMemory);
   }
 
   /** The credit that refills the window; 0 while half of it is in use. */
@@ -219,7 +234,11 @@ export class MultiplexedStream implements ServedStream {
     this.#isPeerStrict = true;
   }
 
-  receiveFrame({ credit, end, neededCredit }: StreamFrame): void {
+  receiveFrame({ credit, end, neededCredit, waitsForMemory }: StreamFrame): void {
+    if (waitsForMemory !== undefined) {
+      this.#peerWaitsForMemory = waitsForMemory;
+      this.#reportMemoryWait();
+    }
     if (credit > 0 && !this.#over) {
       this.#credit += credit;
       this.#hasGotCredit = true;
@@ -282,9 +301,9 @@ export class MultiplexedStream implements ServedStream {
             ? this.#write(data)
             : this.#hold(data);
         if (sent !== undefined) {
-          this.rules.pools?.outgoing.change(data.length);
+          const release = this.rules.pools?.outgoing.hold(data);
           await sent;
-          this.rules.pools?.outgoing.change(-data.length);
+          release?.();
         }
         if (this.#over) return;
         const turn = share.pass(data.length);
@@ -375,6 +394,7 @@ export class MultiplexedStream implements ServedStream {
   /** A handler may leave its input unread. A caller that stops reading the replies ends the stream. */
   #onLeft(): void {
     this.#isLeft = true;
+    this.#setWaitsForMemory(false);
     this.#pacer?.endReservation();
     this.#keep(-this.#kept);
     if (this.role === "client")

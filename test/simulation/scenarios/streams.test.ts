@@ -1,5 +1,7 @@
 import { afterEach, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { BroadcastReply, StreamHandler } from "../../../src/api/messages.ts";
+import { STALL_MS } from "../../../src/messaging/stream-fan-out.ts";
+import { asInputOfClient } from "../../../src/messaging/streams.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { Link } from "../../../src/peers/link/link.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -32,6 +34,32 @@ test("a stream to the leader carries messages both ways and its metadata, and en
     expect(context.id).not.toBe("");
     expect(context.signal.aborted).toBe(true);
   }
+});
+
+test("a member that waits for memory is not dropped from a client's broadcast, whose waiting message counts once", () => {
+  const messageBytes = 2 ** 19;
+  const onStreamBroadcast: StreamHandler = async function* (messages) {
+    for await (const _ of messages) yield "ok";
+  };
+  story = new Story({ nodes: 3, configure: () => ({ onStreamBroadcast }) });
+  const [{ core: sender }, ...others] = story.leaderFirst();
+  story.pass(2_000); // until all nodes know all
+  for (const { core } of story.cluster.nodes) core.clientMemory.resize(512 * 2 ** 20);
+  const fill = (sign: number) => {
+    for (const { core } of others)
+      core.clientMemory.handlers.incoming.change(sign * core.clientMemory.limit);
+  };
+  fill(1);
+  for (const { core } of others) core.clientMemory.handlers.incoming.streams += 1_000;
+  const input = asInputOfClient(Array.from({ length: 5 }, () => new Uint8Array(messageBytes)));
+  const reader = new Reader(sender.streams.toAll(input));
+  story.pass(STALL_MS + 5_000);
+  // One message is on its way, and two wait in the branches.
+  expect(sender.clientMemory.used.bulk).toBe(3 * messageBytes);
+  fill(-1);
+  story.until("it ends", 5_000, () => reader.end !== null);
+  expect(reader.received.map((reply) => "data" in reply)).toEqual(Array(15).fill(true));
+  expect(sender.clientMemory.used.bulk).toBe(0);
 });
 
 test.each(["toLeader", "toAll"] as const)(

@@ -21,12 +21,14 @@ interface Attempt {
   readonly host: string;
   /** Bytes of each store's smallest segment that did not fit. Larger ones are not fetched in vain. */
   readonly tooLargeBytes: Map<Relocator, number>;
+  /** The last error other than a lack of space; empty without one. */
+  problem: string;
 }
 
 /** Moves the segments of this node's stores away from hosts that stop. `Departure` is the side of such a host. */
 export class Relocations {
-  /** Attempts in progress, by host. They never reject. */
-  readonly #attempts = new Map<string, Promise<void>>();
+  /** Attempts in progress, by host. They resolve with their `problem`, and never reject. */
+  readonly #attempts = new Map<string, Promise<string>>();
   /** One segment moves at a time, so the memory is bounded however many hosts stop. */
   readonly #mutex = new KeyedMutex("moves of segments");
 
@@ -40,12 +42,13 @@ export class Relocations {
     await untilEnded(clock, [attempt], MOVE_WAIT_MS);
     const left = relocators().flatMap((relocator) => relocator.segmentsOn(host));
     const records = left.reduce((sum, { count }) => sum + count, 0);
-    return { records: BigInt(records), isMoving: this.#attempts.has(host) };
+    const isMoving = this.#attempts.has(host);
+    return { records: BigInt(records), isMoving, problem: isMoving ? "" : await attempt };
   });
 
-  async #empty(host: string): Promise<void> {
-    const { logger, relocators } = this.options;
-    const attempt: Attempt = { host, tooLargeBytes: new Map() };
+  async #empty(host: string): Promise<string> {
+    const { relocators } = this.options;
+    const attempt: Attempt = { host, tooLargeBytes: new Map(), problem: "" };
     try {
       await this.#moveAll(attempt);
       // Just before its stop the host may have taken segments, new or relocated, that the catalogs do not list there yet.
@@ -53,16 +56,29 @@ export class Relocations {
       await this.#inTurn(async () => {});
       await this.#moveAll(attempt);
     } catch (error) {
-      logger.debug("cannot move segments from a stopping node", { host, error: messageOf(error) });
+      this.#noteProblem(attempt, error);
     }
+    return attempt.problem;
   }
 
   /** Throws if the host does not respond. */
   async #moveAll(attempt: Attempt): Promise<void> {
     for (const relocator of this.options.relocators()) {
-      for (const stored of relocator.segmentsOn(attempt.host))
-        await this.#move(relocator, stored, attempt);
+      try {
+        for (const stored of relocator.segmentsOn(attempt.host))
+          await this.#move(relocator, stored, attempt);
+      } catch (error) {
+        if (HedgerowError.is(error, "out_of_reach")) throw error;
+        this.#noteProblem(attempt, error); // one store must not hold up the others
+      }
     }
+  }
+
+  /** The host's warning names the problem if it lasts. */
+  #noteProblem(attempt: Attempt, error: unknown): void {
+    attempt.problem = messageOf(error);
+    const fields = { host: attempt.host, error: attempt.problem };
+    this.options.logger.debug("cannot move segments from a stopping node", fields);
   }
 
   async #move(relocator: Relocator, stored: StoredSegment, attempt: Attempt): Promise<void> {

@@ -7,7 +7,7 @@ import { CALLS, isConnectionRefused, MOVE_WAIT_MS, type SpillPeers } from "./wir
 
 /** Milliseconds from the start of a stop after which it no longer waits for moves. The manifests leave it 35 s. */
 export const DEPARTURE_MS = 25_000;
-/** Milliseconds without progress after which a stop gives up on an owner: if nothing fits, and if it is silent. */
+/** Milliseconds without progress after which a stop gives up on an owner: if nothing fits, and if it is silent or its moves fail. */
 const FULL_MS = 3_000;
 export const SILENT_MS = 10_000;
 const CALL_TIMEOUT_MS = MOVE_WAIT_MS + 3_000;
@@ -85,6 +85,8 @@ export class Departure {
       if (records < (progress.records ?? Infinity)) progress.at = clock.now();
       progress.records = records;
       if (response.isMoving) return "moving";
+      if (records > 0 && response.problem !== "")
+        return { why: `that node cannot move them: ${response.problem}`, patienceMs: SILENT_MS };
       if (records > 0) return { why: "no other node has space for them", patienceMs: FULL_MS };
       logger.info("another node has moved its spilled records away", { owner });
       return "done";

@@ -120,6 +120,32 @@ test("an owner that does not respond delays a stop by some seconds", async () =>
   expect(warnings).toContainEqual(expect.objectContaining({ message: LOSS, why }));
 });
 
+test("if one store's moves fail, the other stores still move, and the warning names the error", async () => {
+  const { story, leader, owner, store, warnings, stop } = await clusterWith(4, 1_200);
+  const later = owner.core.spill.store("b", { expiryMs: 600_000 });
+  story.value(pour(later, 0, 600, RECORD_BYTES));
+  story.pass(2_000);
+  const { relocate } = Relocator.prototype;
+  const relocators = new Set<Relocator>();
+  using _ = spyOn(Relocator.prototype, "relocate").mockImplementation(function (
+    this: Relocator,
+    stored,
+  ) {
+    relocators.add(this);
+    if (this !== [...relocators][0]) return relocate.call(this, stored);
+    return Promise.reject(new HedgerowError("internal", "failing on purpose"));
+  });
+  expect(stop(leader)).toBeWithin(10_000, DEPARTURE_MS);
+  story.pass(2 * EXPIRY_MS);
+  expect(relocators.size).toBe(2);
+  expect(story.value(checkAll(later, RECORD_BYTES))).toBe(600);
+  const loss = {
+    records: store.stats().lost,
+    why: "that node cannot move them: failing on purpose",
+  };
+  expect(warnings).toContainEqual({ message: LOSS, owner: owner.address, ...loss });
+});
+
 test("moves that never end delay a stop only up to its limit", async () => {
   const { leader, warnings, stop } = await clusterWith(3, 1_800);
   using _ = spyOn(Relocator.prototype, "relocate").mockReturnValue(new Promise(() => {}));

@@ -179,7 +179,9 @@ export class Connection {
     const text = this.#statements.get(statement) ?? this.#adapt(statement);
     const sentAt = this.#clock.now();
     try {
-      const rows = (await this.#client.unsafe(text, values.map(storedValue))) as Row[];
+      const stored = values.map(storedValue);
+      const bound = this.isPooled ? stored.map(withArrayAsText) : stored;
+      const rows = (await this.#client.unsafe(text, bound)) as Row[];
       this.#recordRoundTrip(sentAt);
       rows.forEach(restoreTexts);
       return rows as R[];
@@ -305,6 +307,14 @@ export class Connection {
 function storedValue(value: Value): Value {
   if (typeof value === "string") return toStored(value);
   return Array.isArray(value) ? (value.map(storedValue) as Value) : value;
+}
+
+/** Bun asks the server for the type of an array. Without a prepared statement that costs a round trip each time. */
+function withArrayAsText(value: Value): Value {
+  if (typeof value !== "object" || value === null) return value;
+  const quote = (item: string | number | null) =>
+    typeof item === "string" ? `"${item.replace(/["\\]/g, "\\$&")}"` : String(item ?? "NULL");
+  return `{${value.map(quote).join(",")}}`;
 }
 
 function restoreTexts(row: Record<string, Row[string]>): void {

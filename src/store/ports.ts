@@ -25,7 +25,7 @@ export {
  *
  * A write with an unknown outcome may take effect after its call has ended. A fenced one never does so after the same
  * store has responded to a later write of its kind, or a read of its semaphore. The result of a write reports only
- * durable rows, even if the write changed nothing.
+ * durable rows, even if the write changed nothing, unless it says `isUnconfirmed`.
  */
 export interface Store {
   readonly lock: LockStore;
@@ -152,6 +152,14 @@ export interface UnreleasedPage {
   readonly next: string | null;
 }
 
+export interface RetriedOptions extends CallOptions {
+  /**
+   * Whether the caller retries the write after an unknown outcome. The store may then send it on an idle connection
+   * without checking that connection first. Default: false.
+   */
+  readonly isRetried?: boolean | undefined;
+}
+
 export interface RenewOptions extends CallOptions {
   /** Whether a caller waits for this renewal. The store then does not delay it to fill a batch. */
   readonly isUrgent?: boolean;
@@ -188,11 +196,11 @@ export interface LockStore {
    * is in use. Absent if a take-over needs a read first, as beside Go's hedge.
    */
   readonly acquireFree?:
-    ((contender: LockContender, options?: CallOptions) => Promise<number | null>) | undefined;
+    ((contender: LockContender, options?: RetriedOptions) => Promise<number | null>) | undefined;
   /** Sets the heartbeat to now if the row has this token and is not released. Never changes token or writer. */
   renew(name: string, token: number, options?: RenewOptions): Promise<"renewed" | "lost">;
   /** Releases the lock if the row has this token. Any contender may then take it over at once. */
-  release(name: string, token: number, options?: CallOptions): Promise<"released" | "lost">;
+  release(name: string, token: number, options?: RetriedOptions): Promise<"released" | "lost">;
   /** Released locks of users after a name (null: from the first), at most `limit`, in the store's own order. */
   listReleased(after: string | null, limit: number, options?: CallOptions): Promise<Fence[]>;
   /**
@@ -255,9 +263,22 @@ export interface Commit {
 
 export type CommitOutcome =
   /** `timestamps` has one for each row. `time` is the log's time at the commit, and not less than any of them. */
-  | { readonly kind: "committed"; readonly timestamps: readonly number[]; readonly time: number }
+  | {
+      readonly kind: "committed";
+      readonly timestamps: readonly number[];
+      readonly time: number;
+      /** Only with `CommitShortcuts`: positions of the parts that were not written. Their rows have no timestamps. */
+      readonly omitted?: ReadonlySet<number>;
+      /** Only with `omitted`. */
+      readonly found?: FoundVersions;
+    }
   /** A condition does not hold, or a row's key and id exist. Nothing was written. */
-  | { readonly kind: "refused" }
+  | {
+      readonly kind: "refused";
+      /** Only with `CommitShortcuts`: versions that are visible now may not be durable before the next `committed`. */
+      readonly isUnconfirmed?: true;
+      readonly found?: FoundVersions;
+    }
   /** The database cannot write these keys: another transaction locks them, or it cannot store a text. Nothing was written. */
   | {
       readonly kind: "failed";
@@ -265,6 +286,29 @@ export type CommitOutcome =
       /** Like `errors`, for fences whose rows are locked, by their names. */
       readonly fenceErrors?: ReadonlyMap<string, HedgerowError>;
     };
+
+export interface CommitOptions extends RetriedOptions {
+  readonly shortcuts?: CommitShortcuts | undefined;
+}
+
+/** Allows a store to save round trips if a condition fails. A store may ignore it. */
+export interface CommitShortcuts {
+  /** The data that the caller would look up after a refusal. The outcome may have it as `found`. */
+  lookup(): Lookup;
+  /**
+   * The commit's rows and expected versions, in their order, as parts that the store may omit if one of their versions
+   * is not the newest. null: all rows or none.
+   */
+  parts(): readonly CommitPart[] | null;
+}
+
+export type CommitPart = Pick<Commit, "rows" | "expected">;
+
+/** A lookup whose snapshot was taken during the commit's call, before its rows were written. */
+export interface FoundVersions {
+  readonly lookup: Lookup;
+  readonly result: LookupResult;
+}
 
 /** Data to read in one snapshot. */
 export interface Lookup {
@@ -412,7 +456,7 @@ export interface LogStore {
    * With a fence, throws `fenced` and writes nothing unless the lock has the fence's token, which the transaction
    * reads. null: a direct write.
    */
-  commit(commit: Commit, fence: Fence | null, options?: CallOptions): Promise<CommitOutcome>;
+  commit(commit: Commit, fence: Fence | null, options?: CommitOptions): Promise<CommitOutcome>;
   /** Reads versions and tokens in one snapshot. Each list has at most MAX_BATCH_ENTRIES items. */
   lookUp(lookup: Lookup, options?: LookupOptions): Promise<LookupResult>;
   /** The table's end: no version has a greater timestamp, and every later commit has. It never decreases. */

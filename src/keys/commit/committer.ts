@@ -11,6 +11,7 @@ import {
   type Commit,
   type CommitOutcome,
   type Entry,
+  type FoundVersions,
   type LogStore,
   NO_APPEND_ID,
 } from "../../store/ports.ts";
@@ -27,6 +28,7 @@ import {
   writeBytes,
 } from "../write.ts";
 import { droppedAlarms } from "./dropped-alarms.ts";
+import { FailedConditions } from "./failed-conditions.ts";
 import { type Candidate, judge, type Plan, BatchSnapshot } from "./judge.ts";
 import type { LogClock } from "./log-clock.ts";
 
@@ -116,6 +118,7 @@ export class Committer {
   readonly #deadlines: Deadlines<QueuedWrite>;
   /** Limits the rows of each kind of background write in a commit. */
   readonly #backgroundSize: AdaptiveBatchSize;
+  readonly #failedConditions = new FailedConditions();
 
   constructor(private readonly options: CommitterOptions) {
     this.#deadlines = new Deadlines(options.clock);
@@ -240,14 +243,24 @@ export class Committer {
   async #settle(batch: readonly QueuedWrite[]): Promise<void> {
     const { format, clock } = this.options;
     let needsSnapshot = batch.some((queued) => queued.needsSnapshot);
+    let found: FoundVersions | undefined;
     let open = this.#openOf(batch);
     try {
       for (let round = 0; open.length > 0; round++) {
         if (round > QUICK_REPEATS) await sleep(clock, PAUSE_MS);
-        const snapshot = needsSnapshot ? await this.#lookUp(open) : null;
-        const plan = judge(this.#openOf(open), snapshot, format.versionsPerKey);
-        for (const [queued, error] of plan.refused) this.#refuse(queued, error, snapshot);
-        if (await this.#commit(plan)) return this.#requeue(plan.deferred);
+        const snapshot = needsSnapshot ? await this.#lookUp(open, found) : null;
+        open = this.#openOf(open);
+        const plan = judge(open, snapshot, format.versionsPerKey);
+        // A refusal for a version that a promotion could still lose waits for the commit.
+        const isFinal = snapshot === null || this.#failedConditions.isDurable(snapshot);
+        if (isFinal) open = this.#refuseAll(open, plan, snapshot);
+        const outcome = await this.#commit(plan, open);
+        if (outcome !== null) this.#failedConditions.onOutcome(outcome, snapshot);
+        if (outcome?.kind === "committed") {
+          if (!isFinal) open = this.#refuseAll(open, plan, snapshot);
+          return this.#requeue(outcome.found ? this.#endOmitted(open, outcome.found) : open);
+        }
+        found = outcome?.kind === "refused" ? outcome.found : undefined;
         needsSnapshot = true;
         open = this.#shed(this.#openOf(open));
       }
@@ -256,6 +269,29 @@ export class Committer {
       if (error.code === "invalid_argument" && format.forgetOrder()) return this.#requeue(open);
       for (const queued of open) this.#fail(queued, error);
     }
+  }
+
+  /** Ends the writes that a plan refuses. Returns the others. */
+  #refuseAll(
+    writes: QueuedWrite[],
+    { refused }: Plan<QueuedWrite>,
+    snapshot: BatchSnapshot | null,
+  ): QueuedWrite[] {
+    if (refused.size === 0) return writes;
+    for (const [queued, error] of refused)
+      if (!queued.isOver) this.#refuse(queued, error, snapshot);
+    return writes.filter((queued) => !refused.has(queued));
+  }
+
+  /**
+   * Ends the writes that a commit has left, as far as its lookup decides them. Returns the others. The committed writes
+   * are judged, too, since later writes of their keys must not be judged on that older snapshot.
+   */
+  #endOmitted(judged: QueuedWrite[], { lookup, result }: FoundVersions): QueuedWrite[] {
+    const snapshot = new BatchSnapshot(lookup, result);
+    const plan = judge(judged, snapshot, this.options.format.versionsPerKey);
+    for (const [queued, timestamp] of plan.repeated) this.#resolve(queued, timestamp);
+    return this.#refuseAll(judged, plan, snapshot);
   }
 
   /** Returns the background writes of an unconfirmed commit to the queue, since they may have made it too slow. */
@@ -288,42 +324,60 @@ export class Committer {
     return writes.filter((queued) => !queued.isOver);
   }
 
-  async #lookUp(batch: readonly QueuedWrite[]): Promise<BatchSnapshot> {
+  /** Reads the snapshot, unless the refused commit has `found` it. */
+  async #lookUp(batch: readonly QueuedWrite[], found?: FoundVersions): Promise<BatchSnapshot> {
     const { store, logClock } = this.options;
-    const lookup = BatchSnapshot.lookupFor(batch);
-    const found = await store.lookUp(lookup, { timeoutMs: timeoutFor(batch) });
-    logClock.update(found.time);
-    return new BatchSnapshot(lookup, found);
+    const lookup = found?.lookup ?? BatchSnapshot.lookupFor(batch);
+    const result = found?.result ?? (await store.lookUp(lookup, { timeoutMs: timeoutFor(batch) }));
+    logClock.update(result.time);
+    return new BatchSnapshot(lookup, result);
   }
 
-  /** Executes a plan. Returns false if the batch must be judged again. */
-  async #commit({ commit, accepted, repeated, deferred }: Plan<QueuedWrite>): Promise<boolean> {
+  /**
+   * Executes a plan for its writes that are still `open`. Returns null if nothing was sent, or if the outcome is
+   * unknown. The writes that remain after any outcome but `committed` must be judged again.
+   */
+  async #commit(
+    plan: Plan<QueuedWrite>,
+    open: readonly QueuedWrite[],
+  ): Promise<CommitOutcome | null> {
     const { store, logClock, onCommit } = this.options;
-    const writes = [...accepted, ...repeated.keys()];
+    const { commit, accepted, repeated, refused } = plan;
+    const writes = [...accepted, ...repeated.keys(), ...open.filter((each) => refused.has(each))];
     const authority = this.#authority();
-    if (authority === null) this.#rejectInactive([...writes, ...deferred]);
-    if (authority === null || writes.length === 0) return true;
+    if (authority === null) this.#rejectInactive(open);
+    if (authority === null || writes.length === 0) return null;
     const readingBefore = Math.max(logClock.reading, authority.token ?? 0);
     this.#inFlight = writes;
     try {
-      const timeoutMs = this.#commitTimeoutMs(accepted);
+      const options = {
+        timeoutMs: this.#commitTimeoutMs(accepted),
+        isRetried: writes.every(({ write }) => isRetriedWithoutLoss(write, authority)),
+        shortcuts: this.#failedConditions.shortcutsFor(plan, open),
+      };
       const outcome = await this.#measure(accepted, () =>
-        store.commit(commit, authority.fence, { timeoutMs }),
+        store.commit(commit, authority.fence, options),
       );
       if (outcome.kind === "failed") this.#rejectFailed(accepted, outcome);
-      if (outcome.kind !== "committed") return false;
-      logClock.update(outcome.time);
-      onCommit(authority.token, commit.rows, outcome.timestamps);
-      this.#resolveAll(accepted, outcome.timestamps);
+      if (outcome.kind !== "committed") return outcome;
+      const { time, timestamps, omitted } = outcome;
+      const written = omitted ? accepted.filter((_, i) => !omitted.has(i)) : accepted;
+      logClock.update(time);
+      onCommit(
+        authority.token,
+        omitted ? written.flatMap(({ rows }) => rows) : commit.rows,
+        timestamps,
+      );
+      this.#resolveAll(written, timestamps);
       for (const [queued, timestamp] of repeated) this.#resolve(queued, timestamp);
-      return true;
+      return outcome;
     } catch (thrown) {
       if (!isOutcomeUnknown(thrown)) throw this.#refusalOf(thrown, authority);
       for (const queued of accepted) queued.markUnknownOutcome(readingBefore);
       const isOver = await this.#endAttempt(authority);
       onCommit(authority.token, commit.rows, null);
       if (!isOver) this.#rejectUnconfirmed(writes);
-      return false;
+      return null;
     } finally {
       this.#inFlight = [];
     }
@@ -482,6 +536,14 @@ function largeWriteFilter(): (queued: QueuedWrite) => boolean {
     for (const key of keys) matchedKeys.add(key);
     return true;
   };
+}
+
+/**
+ * Whether a write still gets a clear verdict after a commit with an unknown outcome. Only the leader can end such a
+ * commit, so elsewhere a failed condition would prove nothing.
+ */
+function isRetriedWithoutLoss(write: Write, { token }: Authority): boolean {
+  return isRepeatable(write) && (token !== null || write.conditions.length === 0);
 }
 
 function timeoutFor(writes: readonly QueuedWrite[]): number {

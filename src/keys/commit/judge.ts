@@ -86,6 +86,8 @@ export class BatchSnapshot {
   readonly #tokens: ReadonlyMap<string, number | null>;
   /** The database's time. */
   readonly time: number;
+  /** The greatest timestamp of the versions; 0 without any. */
+  readonly lastTimestamp: number = 0;
 
   /** The data to read for a batch. */
   static lookupFor(batch: readonly Candidate[]): Lookup {
@@ -109,6 +111,8 @@ export class BatchSnapshot {
     this.#tokens = new Map(locks.map((name, i) => [name, tokens[i] ?? null]));
     for (const version of versions)
       if (version !== null) this.#versions.set(rowKey(version), version);
+    for (const version of [...newest, ...versions])
+      this.lastTimestamp = Math.max(this.lastTimestamp, version?.timestamp ?? 0);
     this.time = time;
   }
 

@@ -4,6 +4,7 @@ import { Operation } from "../../../runtime/operation.ts";
 import type { CallOptions, Clock, Runtime } from "../../../runtime/runtime.ts";
 import { checkStart, type TimedOptions, timeLeft } from "../../calls.ts";
 import { GUARD_FAILURE, isGuardFailure, isLockTimeout, isUntranslatable } from "../errors.ts";
+import type { RetriedOptions } from "../../ports.ts";
 import type { Tables } from "../schema/tables.ts";
 import { DURABLE, MICROS, prefixRange } from "../sql.ts";
 import type { Row, Value } from "./connection.ts";
@@ -106,7 +107,7 @@ export class GuardedWriter {
    */
   async writeBatch<Item, Result = Row>(
     what: string,
-    options: CallOptions,
+    options: RetriedOptions,
     { items, rowOf, statement, onWritten, onFailed }: WriteBatch<Item, Result>,
   ): Promise<void> {
     const rest = timeLeft(this.runtime.clock, options);
@@ -146,6 +147,11 @@ export class GuardedWriter {
     return this.lane.read<R>(what, rest(), text, values);
   }
 
+  /** Whether `settle` would not wait. */
+  get isSettled(): boolean {
+    return this.#generations.isSettled;
+  }
+
   /** Resolves when all abandoned statements of this writer have been committed or can no longer be. */
   settle(what: string, options: CallOptions): Promise<void> {
     return this.#generations.settle(what, options);
@@ -157,7 +163,7 @@ export class GuardedWriter {
    */
   async writeOnce<R>(
     what: string,
-    options: CallOptions,
+    options: RetriedOptions,
     text: string,
     values: readonly Value[],
     lockWaitMs = LOCK_WAIT_MS,
@@ -223,6 +229,11 @@ export class WriteGenerations {
     private readonly raise: RaiseGeneration,
   ) {}
 
+  /** Whether no abandoned write can take effect any more. */
+  get isSettled(): boolean {
+    return this.#generation === 0 || this.#isUsable;
+  }
+
   /** Runs a write. Repeats it if its generation ended first. */
   async write<T>(what: string, options: CallOptions, write: GenerationWrite<T>): Promise<T> {
     const rest = timeLeft(this.clock, options);
@@ -242,8 +253,8 @@ export class WriteGenerations {
 
   /** Resolves when no abandoned write can take effect any more. A later read shows the outcome of each. */
   async settle(what: string, options: CallOptions): Promise<void> {
+    if (this.isSettled) return;
     const generation = this.#generation;
-    if (generation === 0 || this.#isUsable) return;
     const rest = timeLeft(this.clock, options);
     while (this.#generation === generation) await this.#awaitRaise(what, rest);
   }

@@ -2,32 +2,35 @@ import { HedgerowError } from "../../../errors.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import { checkCommit } from "../../argument-checks.ts";
 import { fencedError, timeLeft } from "../../calls.ts";
-import {
-  type Commit,
-  type CommitOutcome,
-  type Entry,
-  type Fence,
-  type LogAbilities,
-  NO_APPEND_ID,
+import type {
+  Commit,
+  CommitOptions,
+  CommitOutcome,
+  CommitShortcuts,
+  Entry,
+  Fence,
+  LogAbilities,
 } from "../../ports.ts";
-import type { Value } from "../connection/connection.ts";
-import { GuardedWriter, mayWaitAgain, writeGuard } from "../connection/guarded-writer.ts";
+import type { Row } from "../connection/connection.ts";
+import { GuardedWriter, mayWaitAgain } from "../connection/guarded-writer.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
-import { COMMIT_CONFLICT, isLockTimeout, isTableLockTimeout, isUntranslatable } from "../errors.ts";
+import { isLockTimeout, isTableLockTimeout, isUntranslatable } from "../errors.ts";
 import type { TableOrder } from "../schema/table-order.ts";
 import type { Tables } from "../schema/tables.ts";
-import {
-  fenceTable,
-  fenceValues,
-  isNewest,
-  keyHash,
-  MICROS,
-  REPLACE_ROW,
-  selectVersion,
-  TIMELINE,
-} from "../sql.ts";
+import { fenceValues } from "../sql.ts";
 import { BoundValues } from "./bound-values.ts";
+import {
+  callCommit,
+  type CommitStatement,
+  expectedColumns,
+  orderedOutcome,
+  rowColumns,
+  UNCONFIRMED_REFUSAL,
+  withFence,
+} from "./commit-statement.ts";
+import { conditionalCommit } from "./conditional-commit.ts";
 import { LockedRows } from "./locked-rows.ts";
+import { unorderedCommit } from "./unordered-commit.ts";
 import { unstorableTexts } from "./unstorable-texts.ts";
 
 /** Runs commits, and finds the keys that caused the error if the server rejects one. */
@@ -47,21 +50,31 @@ export class CommitWriter {
     this.#lockedRows = new LockedRows(lane, tables);
   }
 
-  async commit(commit: Commit, fence: Fence | null, options: CallOptions): Promise<CommitOutcome> {
+  async commit(
+    commit: Commit,
+    fence: Fence | null,
+    options: CommitOptions,
+  ): Promise<CommitOutcome> {
     const rest = timeLeft(this.lane.runtime.clock, options);
     const writer = fence === null ? this.#direct : this.leaders;
+    let { shortcuts } = options;
     for (;;) {
       const abilities = await this.#abilitiesFor(commit, rest());
       checkCommit(commit, fence, abilities);
       const stillLocked = await this.#lockedRows.recheck(commit, rest());
       if (stillLocked !== null) return stillLocked;
-      const statement = abilities.hasTableOrder ? orderedCommit : unorderedCommit;
-      const { text, values } = statement(this.tables, commit, fence);
+      const { text, values, outcomeOf } = abilities.hasTableOrder
+        ? this.#orderedStatement(commit, fence, shortcuts)
+        : unorderedCommit(this.tables, commit, fence);
       try {
-        const [row] = await writer.writeOnce<CommitRow>("commit", rest(), text, values);
-        if (row === undefined) throw fencedError(fence?.name ?? "");
-        return outcomeOf(row, commit.rows);
+        const rows = await writer.writeOnce<Row>("commit", rest(), text, values);
+        if (rows.length === 0) throw fencedError(fence?.name ?? "");
+        return outcomeOf(rows);
       } catch (error) {
+        if (isUntranslatable(error) && shortcuts !== undefined) {
+          shortcuts = undefined; // the text may be only in the lookup
+          continue;
+        }
         if (isUntranslatable(error)) return this.#unstorableOutcome(commit, error, rest);
         if (abilities.hasTableOrder && (await this.order.noticeLoss(error, rest()))) continue;
         if (!isLockTimeout(error)) throw error;
@@ -78,6 +91,18 @@ export class CommitWriter {
   async settle(what: string, rest: () => CallOptions): Promise<void> {
     await this.leaders.settle(what, rest());
     await this.#direct.settle(what, rest());
+  }
+
+  /** A lookup must not miss an abandoned commit that may still take effect, so it comes along only if there is none. */
+  #orderedStatement(
+    commit: Commit,
+    fence: Fence | null,
+    shortcuts: CommitShortcuts | undefined,
+  ): CommitStatement {
+    const isSettled = this.leaders.isSettled && this.#direct.isSettled;
+    return shortcuts !== undefined && commit.expected.length > 0 && isSettled
+      ? conditionalCommit(this.tables, commit, fence, shortcuts)
+      : orderedCommit(this.tables, commit, fence, shortcuts === undefined);
   }
 
   /** Reads the database only for a commit that needs an order which this store has not seen yet. */
@@ -112,144 +137,25 @@ export class CommitWriter {
   }
 }
 
-function outcomeOf({ time, timestamps }: CommitRow, rows: readonly Entry[]): CommitOutcome {
-  if (time === null) return { kind: "refused" };
-  const first = Number(time) - rows.length + 1;
-  const listed = timestamps?.split(",");
-  return {
-    kind: "committed",
-    timestamps: rows.map((_, i) => (listed === undefined ? first + i : Number(listed[i]))),
-    time: Number(time),
-  };
-}
-
 function tableLockedError(): HedgerowError {
   const problem = "commit: another transaction holds the log table's lock, nothing was written";
   const fix = "check the synchronous replicas, and run hedgerow doctor";
   return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }
 
-/** A commit's statement, which `GuardedWriter` runs. It returns no row if the leader's fence fails. */
-interface CommitStatement {
-  readonly text: string;
-  readonly values: readonly Value[];
-}
-
-/** The result of a commit's statement. */
-interface CommitRow {
-  /** The log's time; null if the commit was refused. */
-  readonly time: string | null;
-  /** The rows' timestamps, separated by commas. Absent if they are consecutive, and end with `time`. */
-  readonly timestamps?: string;
-}
-
-/** The commit on tables with an order. It locks the fences' rows before the table, like all other writers. */
+/** The commit on tables with an order. `confirmsRefusal`: whether a refusal also waits for synchronous replicas. */
 export function orderedCommit(
   tables: Tables,
-  { rows, expected, fences, validUntil, timeline, after }: Commit,
+  commit: Commit,
   fence: Fence | null,
+  confirmsRefusal = true,
 ): CommitStatement {
   const bound = new BoundValues(fenceValues(fence));
-  const parameters = [
-    ...rowColumns(rows, bound),
-    bound.addColumn(expected, "uuid", ({ key }) => keyHash(key)),
-    bound.addColumn(expected, "text", ({ id }) => id),
-    bound.addColumn(expected, "bigint", ({ timestamp }) => timestamp ?? null),
-    bound.add(lastValidTime(validUntil), "bigint"),
-  ];
-  let holds = fencesHold(tables, fences, bound);
-  if (timeline !== undefined)
-    holds += ` AND ('x' || ${TIMELINE})::bit(32)::bigint = ${bound.add(timeline, "bigint")}`;
-  let write = `${tables.commit}(${parameters})`;
-  if (after !== undefined)
-    write = `CASE WHEN ${tables.tick}(1, ${bound.add(after, "bigint")}) > 0 THEN ${write} END`;
-  const time = `CASE WHEN ${holds} THEN ${write} END`;
-  return withFence(tables, fence, bound, ` SELECT ${time} AS time FROM fence`);
-}
-
-/**
- * The commit on tables without an order, which older releases up to 0.1.0 (104a0bd9) create. It checks its conditions
- * in the statement's snapshot, then changes the rows of `logtable_keys`, which makes the writers of a key wait for each
- * other. It fails with COMMIT_CONFLICT if an expected key was written since the snapshot. Parts without input are left
- * out, since the server would start them anyway.
- */
-function unorderedCommit(
-  tables: Tables,
-  { rows, expected, fences, validUntil }: Commit,
-  fence: Fence | null,
-): CommitStatement {
-  const bound = new BoundValues(fenceValues(fence));
-  const byKey = new Map(expected.map((version) => [version.key, version]));
-  const columns = [
-    ...rowColumns(rows, bound),
-    // Empty arrays are shorter to send than nulls, and unnest treats both alike.
-    bound.addColumn(byKey.size > 0 ? rows : [], "text", ({ key }) => byKey.get(key)?.id ?? null),
-    bound.addColumn(
-      byKey.size > 0 ? rows : [],
-      "bigint",
-      ({ key }) => byKey.get(key)?.timestamp ?? null,
-    ),
-  ];
-  const checks =
-    byKey.size === 0
-      ? "NULL::text AS seen, true AS holds"
-      : `CASE WHEN i.expected_id IS NOT NULL
-          THEN coalesce((SELECT newest::text FROM ${tables.keys} AS k WHERE k.hash = i.hash), '') END AS seen,
-        i.expected_id IS NULL OR ${isNewest(tables, "i.hash", "i.expected_id", "i.expected_time")} AS holds`;
-  const insert = `INSERT INTO ${tables.log} (hash, id, timestamp, key, value, leader)
-    SELECT hash, id, newest, key, value, leader FROM written`;
-  const replaced = rows.some(({ id }) => id === NO_APPEND_ID)
-    ? `, replaced AS (${insert} WHERE id = '-' ${REPLACE_ROW})`
-    : "";
-  const body = `input AS MATERIALIZED (SELECT i.*, ${checks}
-      FROM unnest(${columns}) WITH ORDINALITY AS i (hash, key, id, value, leader, expected_id, expected_time, n)),
-    go AS MATERIALIZED (SELECT ${MICROS} AS micros FROM fence WHERE ${fencesHold(tables, fences, bound)}
-      AND ${MICROS} <= ${bound.add(lastValidTime(validUntil), "bigint")}
-      AND NOT EXISTS (SELECT FROM input AS i
-        WHERE NOT holds OR id <> '-' AND (SELECT true FROM (${selectVersion(tables, "i.id", "i.hash")}) AS l))),
-    head AS (INSERT INTO ${tables.keys} AS k (hash, key, newest, newest_id, expected)
-      SELECT hash, key, micros, id, seen FROM input, go ORDER BY hash
-      ON CONFLICT (hash) DO UPDATE SET newest_id = excluded.newest_id, newest = CASE
-        WHEN excluded.expected <> k.newest::text THEN ('${COMMIT_CONFLICT} ' || k.newest)::bigint
-        ELSE greatest(k.newest + 1, excluded.newest) END
-      RETURNING hash, newest),
-    written AS (SELECT * FROM input JOIN head USING (hash)),
-    added AS (${insert} WHERE id <> '-')${replaced}
-    SELECT (SELECT greatest(${MICROS}, (SELECT max(newest) FROM head)) FROM go) AS time,
-      array_to_string(ARRAY(SELECT newest FROM written ORDER BY n), ',') AS timestamps FROM fence`;
-  return withFence(tables, fence, bound, `, ${body}`);
-}
-
-function rowColumns(rows: readonly Entry[], bound: BoundValues): string[] {
-  return [
-    bound.addColumn(rows, "uuid", ({ key }) => keyHash(key)),
-    bound.addColumn(rows, "text", ({ key }) => key),
-    bound.addColumn(rows, "text", ({ id }) => id),
-    bound.addColumn(rows, "text", ({ value }) => value),
-    bound.addColumn(rows, "text", ({ leader }) => leader),
-  ];
-}
-
-/** Begins a statement with the table `fence`. */
-function withFence(
-  tables: Tables,
-  fence: Fence | null,
-  { values }: BoundValues,
-  rest: string,
-): CommitStatement {
-  const guard = writeGuard(tables, values.length + 1);
-  return { text: `WITH ${fenceTable(tables, fence !== null, guard)}${rest}`, values };
-}
-
-/** Whether all locks have their tokens. The row locks block take-overs until the commit ends. */
-function fencesHold(tables: Tables, fences: readonly Fence[], bound: BoundValues): string {
-  if (fences.length === 0) return "true";
-  const names = bound.addColumn(fences, "text", ({ name }) => name);
-  const tokens = bound.addColumn(fences, "bigint", ({ token }) => token);
-  return `NOT EXISTS (SELECT * FROM unnest(${names}, ${tokens}) EXCEPT SELECT * FROM (SELECT name, token
-    FROM ${tables.lock} WHERE name = ANY (${names}) AND timeline = ${TIMELINE} ORDER BY name FOR KEY SHARE) AS held)`;
-}
-
-function lastValidTime(validUntil: number): number {
-  return Math.min(validUntil, Number.MAX_SAFE_INTEGER);
+  const arrays = [...rowColumns(commit.rows, bound), ...expectedColumns(commit.expected, bound)];
+  const call = callCommit(tables, commit, arrays, bound);
+  const time = confirmsRefusal ? call : `coalesce(${call}, ${UNCONFIRMED_REFUSAL})`;
+  return {
+    ...withFence(tables, fence, bound, ` SELECT ${time} AS time FROM fence`),
+    outcomeOf: ([row]) => orderedOutcome(row?.time, commit.rows.length, confirmsRefusal),
+  };
 }

@@ -1,0 +1,62 @@
+import type {
+  CommitOutcome,
+  CommitPart,
+  CommitShortcuts,
+  ExpectedVersion,
+} from "../../store/ports.ts";
+import { keysOf } from "../write.ts";
+import { BatchSnapshot, type Candidate, type Plan } from "./judge.ts";
+
+/** Commits after a failed condition that may omit writes. Such a commit checks each condition twice. */
+const PARTIAL_COMMITS = 32;
+
+/** Keeps failed conditions from delaying other writes, and knows which refusals a promotion cannot undo. */
+export class FailedConditions {
+  #partialCommitsLeft = 0;
+  /** Whether the store may show versions that are not durable. */
+  #showsUnconfirmed = false;
+  /** All versions up to this timestamp are durable. */
+  #durableUntil = 0;
+
+  /** The shortcuts for the commit of a plan. `judged`: all writes of the plan. */
+  shortcutsFor(plan: Plan<Candidate>, judged: readonly Candidate[]): CommitShortcuts {
+    return {
+      lookup: () => BatchSnapshot.lookupFor(judged),
+      parts: () => (this.#partialCommitsLeft > 0 ? partsOf(plan) : null),
+    };
+  }
+
+  /** Called with the outcome of each commit, and the snapshot that it was planned on. */
+  onOutcome(outcome: CommitOutcome, snapshot: BatchSnapshot | null): void {
+    const hasFailed = outcome.kind === "committed" ? outcome.omitted !== undefined : true;
+    this.#partialCommitsLeft = hasFailed ? PARTIAL_COMMITS : this.#partialCommitsLeft - 1;
+    if (outcome.kind === "refused" && outcome.isUnconfirmed === true) this.#showsUnconfirmed = true;
+    if (outcome.kind !== "committed") return;
+    // Not the commit's `time`: a commit without rows takes no lock, so a version with a smaller timestamp may follow.
+    const written = outcome.timestamps.at(-1) ?? 0;
+    this.#durableUntil = Math.max(this.#durableUntil, written, snapshot?.lastTimestamp ?? 0);
+  }
+
+  /** Whether no promotion can lose a version of the snapshot. Such a store's timestamps are in the order of commits. */
+  isDurable({ lastTimestamp }: BatchSnapshot): boolean {
+    return !this.#showsUnconfirmed || lastTimestamp <= this.#durableUntil;
+  }
+}
+
+/**
+ * One part for each accepted write. Returns null for a lone write, and if a write could overtake an omitted one with
+ * the same key: the judge may yet accept that one, as for a key that was deleted.
+ */
+function partsOf({ accepted, commit }: Plan<Candidate>): CommitPart[] | null {
+  if (accepted.length < 2) return null;
+  const keysInDoubt = new Set<string>();
+  for (const { write } of accepted) {
+    if (write.changes.some(({ key }) => keysInDoubt.has(key))) return null;
+    if (write.conditions.length > 0) for (const key of keysOf(write)) keysInDoubt.add(key);
+  }
+  const versions = new Map(commit.expected.map((version) => [version.key, version]));
+  return accepted.map(({ rows, write }) => ({
+    rows,
+    expected: write.conditions.map(({ key }) => versions.get(key) as ExpectedVersion),
+  }));
+}

@@ -4,6 +4,7 @@ import { sleep } from "../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
 import { timeLeft } from "../store/calls.ts";
 import type { LockContender, LockStore } from "../store/ports.ts";
+import { isUsersRow } from "../store/reserved-names.ts";
 
 /** Milliseconds before a release is repeated. */
 const REPEAT_AFTER_MS = 20;
@@ -38,9 +39,10 @@ export async function releaseRow(
   call: CallOptions = {},
 ): Promise<"released" | "lost"> {
   const rest = timeLeft(clock, call);
+  const isRetried = isUsersRow(name); // a stopping leader may have no time for a second attempt
   for (;;) {
     try {
-      return await store.release(name, token, rest());
+      return await store.release(name, token, { ...rest(), isRetried });
     } catch (error) {
       if (!isOutcomeUnknown(error) || rest().timeoutMs < 2 * REPEAT_AFTER_MS) throw error;
     }

@@ -57,7 +57,7 @@ export class FreeLocks {
     return await this.#limiter.run(operation, 0, async () => {
       if (await operation.race(this.client.mayHaveWaiters(terms.name))) return null;
       try {
-        return await this.#take(terms, operation, accept);
+        return await this.#take(terms, operation, accept, true);
       } catch (error) {
         operation.check();
         logger.debug("cannot take a free lock", { name: terms.name, ...errorFields(error) });
@@ -92,10 +92,12 @@ export class FreeLocks {
     });
   }
 
+  /** `isRetried`: whether the caller tries again after an unknown outcome. */
   async #take<Held>(
     terms: LockTerms,
     operation: Operation,
     accept: AcceptGrant<Held>,
+    isRetried = false,
   ): Promise<Held | null> {
     const { runtime } = this.options;
     const { name, timing } = terms;
@@ -103,7 +105,7 @@ export class FreeLocks {
     const sentAt = runtime.clock.now();
     const deadline = sentAt + timing.holdMs;
     // The call outlasts its caller, since only its result allows a release.
-    const taking = this.#takeRow(terms);
+    const taking = this.#takeRow(terms, isRetried);
     try {
       const token = await operation.race(taking);
       if (token === null) return null;
@@ -118,14 +120,17 @@ export class FreeLocks {
   }
 
   /** Returns the new token; null if the lock is not free. */
-  async #takeRow({ name, writer, timing: { leaseMs } }: LockTerms): Promise<number | null> {
+  async #takeRow(
+    { name, writer, timing: { leaseMs } }: LockTerms,
+    isRetried: boolean,
+  ): Promise<number | null> {
     const { store, runtime } = this.options;
     const takeOverId = newTakeOverId(runtime);
     const contender = { name: namedRowName(name), writer, leaseMs, takeOverId };
     const call = { timeoutMs: leaseMs };
     const rest = timeLeft(runtime.clock, call);
     try {
-      return (await store.acquireFree?.(contender, call)) ?? null;
+      return (await store.acquireFree?.(contender, { ...call, isRetried })) ?? null;
     } catch (error) {
       return await findTakeOver(store, contender, error, rest());
     }

@@ -6,6 +6,7 @@ import { acquireWithin } from "../portable/held-claim.ts";
 import { RenewedClaims } from "../lease/renewed-claims.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { lockTiming, reportedLeaseMs } from "../lease/timing.ts";
+import { releaseRow } from "../lease/unknown-outcomes.ts";
 import type { AbandonedLocks } from "./abandoned-locks.ts";
 import type { LockGrant, LockTerms } from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
@@ -140,7 +141,7 @@ export class LockLeases {
     this.#next.delete(claim);
     this.#held.delete(claim);
     const outcome = await (next === undefined
-      ? this.options.store.release(namedRowName(name), released, call)
+      ? releaseRow(this.options, namedRowName(name), released, call)
       : passLock(this.options, name, released, next, call));
     // The waiter's node reports a passed lock.
     if (outcome === "released") this.source.onReleased(name, released);

@@ -1,6 +1,5 @@
 import { TurnBatcher } from "../../concurrency/turn-batcher.ts";
-import type { CallOptions } from "../../runtime/runtime.ts";
-import type { LockContender } from "../ports.ts";
+import type { LockContender, RetriedOptions } from "../ports.ts";
 import { LAST_MICROS } from "../store-rules.ts";
 import type { SharedCall } from "./connection/connection-lane.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
@@ -15,7 +14,7 @@ const LOCK_WAIT_MS = 20;
 
 interface Waiting extends SharedCall<number | null> {
   readonly contender: LockContender;
-  readonly signal: AbortSignal | undefined;
+  readonly options: RetriedOptions;
 }
 
 interface Taken {
@@ -59,9 +58,9 @@ export class FreeLockWriter {
   }
 
   /** Returns the new token; null if the lock was not taken. */
-  acquire(contender: LockContender, options: CallOptions): Promise<number | null> {
+  acquire(contender: LockContender, options: RetriedOptions): Promise<number | null> {
     return this.writer.lane.share<number | null>("write", "take the lock", options, (call) =>
-      this.#batcher.add({ ...call, contender, signal: options.signal }),
+      this.#batcher.add({ ...call, contender, options }),
     );
   }
 
@@ -69,7 +68,7 @@ export class FreeLockWriter {
     const now = this.writer.runtime.clock.now();
     const byName = new Map<string, Waiting>();
     for (const call of batch) {
-      const hasEnded = call.deadline <= now || call.signal?.aborted === true;
+      const hasEnded = call.deadline <= now || call.options.signal?.aborted === true;
       if (hasEnded || byName.has(call.contender.name)) call.resolve(null);
       else byName.set(call.contender.name, call);
     }
@@ -85,7 +84,7 @@ export class FreeLockWriter {
     try {
       const taken = await this.writer.writeOnce<Taken>(
         "take the lock",
-        { timeoutMs },
+        { timeoutMs, isRetried: calls.every(({ options }) => options.isRetried === true) },
         this.#statement,
         values,
         LOCK_WAIT_MS,

@@ -1,6 +1,6 @@
 import { TurnBatcher } from "../../concurrency/turn-batcher.ts";
-import type { CallOptions, Clock } from "../../runtime/runtime.ts";
-import type { Fence } from "../ports.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { Fence, RetriedOptions } from "../ports.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
 import type { SharedCall } from "./connection/connection-lane.ts";
 import { DURABLE, TIMELINE } from "./sql.ts";
@@ -11,7 +11,10 @@ const MAX_PENDING = 2;
 /** Maximum heartbeats per statement. */
 const MAX_BATCH = 1_000;
 
-type Heartbeat = Fence & SharedCall<boolean> & { readonly releases: boolean };
+interface Heartbeat extends Fence, SharedCall<boolean> {
+  readonly releases: boolean;
+  readonly isRetried: boolean;
+}
 
 /**
  * Renews and releases many locks with few statements. Calls that arrive while statements are pending share the next
@@ -43,9 +46,9 @@ export class HeartbeatWriter {
   }
 
   /** Returns whether the lock had the token. */
-  write(what: string, lock: Fence, releases: boolean, options: CallOptions): Promise<boolean> {
+  write(what: string, lock: Fence, releases: boolean, options: RetriedOptions): Promise<boolean> {
     return this.writer.lane.share<boolean>("write", what, options, (call) => {
-      const heartbeat = { ...lock, ...call, releases };
+      const heartbeat = { ...lock, ...call, releases, isRetried: options.isRetried === true };
       // The releases of one turn of the event loop share a statement. A renewal must not wait for a busy turn.
       if (releases) this.#batcher.add(heartbeat);
       else this.#batcher.addUrgent(heartbeat);
@@ -63,7 +66,7 @@ export class HeartbeatWriter {
     try {
       await this.writer.writeBatch<Heartbeat>(
         "renew locks",
-        { timeoutMs },
+        { timeoutMs, isRetried: batch.every(({ isRetried }) => isRetried) },
         {
           items: batch,
           rowOf: ({ name }) => name,

@@ -9,6 +9,7 @@ import {
   storeClosedError,
   unknownOutcomeError,
 } from "../../calls.ts";
+import type { RetriedOptions } from "../../ports.ts";
 import type { Connection, Row, Value } from "./connection.ts";
 import type { ConnectionPool, ConnectionRequest } from "./connection-pool.ts";
 import {
@@ -82,7 +83,7 @@ export class ConnectionLane {
   /** Runs a statement that writes. Sends it again only if the server certainly has not executed it. */
   write<R = Row>(
     what: string,
-    options: CallOptions,
+    options: RetriedOptions,
     text: string,
     values: readonly Value[] = [],
   ): Promise<R[]> {
@@ -158,7 +159,7 @@ export class ConnectionLane {
 
   async #run<T>(
     what: string,
-    options: CallOptions,
+    options: RetriedOptions,
     kind: StatementKind,
     values: readonly Value[],
     run: (connection: Connection) => Promise<T>,
@@ -176,7 +177,8 @@ export class ConnectionLane {
       if (!isReceived || laneName !== "reads") return TRANSIT_MS * (2 ** losses - 1);
       return Math.min(LARGE_RESPONSE_MS * 2 ** losses, operation.remainingMs() / 2);
     };
-    const request: ConnectionRequest = { lane: laneName, isWrite, transitMs };
+    const { isRetried = false } = options;
+    const request: ConnectionRequest = { lane: laneName, isWrite, isRetried, transitMs };
     for (let attempt = 0; ; attempt++) {
       let sent = false;
       try {

@@ -20,7 +20,7 @@ import { StallMeter } from "./stall-meter.ts";
 const KEPT_IDLE = 2;
 /** Milliseconds after which the other idle connections are closed. */
 const IDLE_MS = 3_000;
-/** Idle milliseconds after which a connection is checked before a write, since a lost write cannot be retried. */
+/** Idle milliseconds after which a connection is checked before a write that its caller cannot retry. */
 const TRUSTED_MS = 250;
 /** Milliseconds without a new connection after the server has refused one, while others work. */
 const REFUSED_MS = 1_000;
@@ -39,6 +39,8 @@ const SWEEP_TIMEOUT_MS = 10_000;
 
 /** A statement that needs a connection. */
 export interface ConnectionRequest extends LaneRequest {
+  /** Whether the statement is a write that its caller retries after an unknown outcome. */
+  readonly isRetried?: boolean;
   /**
    * Milliseconds that the statement or its response may still be on the network when its backend is found idle.
    * `isReceived`: whether the backend is known to have received the statement.
@@ -263,8 +265,8 @@ export class ConnectionPool {
   #needsCheck(connection: Connection, request: ConnectionRequest): boolean {
     if (request === INSPECTION) return false; // it needs no timeline
     const now = this.#clock.now();
-    const isUntrusted = request.isWrite && now - connection.usedAt > TRUSTED_MS;
-    return isUntrusted || connection.isTimelineOld(now);
+    const needsTrust = request.isWrite && request.isRetried !== true;
+    return (needsTrust && !isTrusted(connection, now)) || connection.isTimelineOld(now);
   }
 
   #mayConnect(request: ConnectionRequest): boolean {
@@ -481,15 +483,14 @@ export class ConnectionPool {
 
   /**
    * Decides on an overdue statement. `activity` is null if the server does not report it: a read is then sent again,
-   * and a write waits until its deadline.
+   * and so is a write that has skipped its connection's check. Other writes wait until their deadlines.
    */
   #handleOverdue(checkout: Checkout, activity: Activity | null, isReceived: boolean): void {
     const now = this.#clock.now();
     this.#postpone(checkout);
     if (activity === "awaits-replica") return;
     const transitMs = checkout.request?.transitMs(isReceived) ?? 0;
-    const isUnanswered =
-      activity === null ? checkout.request?.isWrite !== true : activity === "idle";
+    const isUnanswered = activity === null ? mayCloseUnseen(checkout) : activity === "idle";
     checkout.closeAt = isUnanswered ? Math.min(checkout.closeAt, now + transitMs) : Infinity;
     checkout.inspectAt = Math.min(checkout.inspectAt, checkout.deadline);
     if (now >= checkout.deadline) checkout.connection.close();
@@ -513,6 +514,16 @@ export class ConnectionPool {
       return null;
     }
   }
+}
+
+function isTrusted({ usedAt }: Connection, now: number): boolean {
+  return now - usedAt <= TRUSTED_MS;
+}
+
+/** Whether an overdue statement counts as lost although the server does not report its backend. */
+function mayCloseUnseen({ connection, request, startedAt }: Checkout): boolean {
+  if (request?.isWrite !== true) return true;
+  return request.isRetried === true && !isTrusted(connection, startedAt);
 }
 
 function isSilent({ connection, closeAt }: Checkout): boolean {

@@ -185,12 +185,13 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
     const { server, options } = await ownTables("busy");
     await using proxy = await PostgresProxy.listen(server, "drop"); // behind a pooler, each statement's text is sent
     const { node } = await startLeader(urlOf(proxy, "busy"), options);
-    for (let i = 0; i < 50; i++) await node.put("k", "v");
+    const put = () => node.put("k", "v", { noAppend: true }); // other puts need no check
+    for (let i = 0; i < 50; i++) await put();
     expect(proxy.sent.filter((chunk) => chunk.includes("END) AS timeline\0")).length).toBeLessThan(
       10,
     );
     const before = await untilStill(() => proxy.sent.length, 400); // background work also uses the connection
-    await node.put("k", "v");
+    await put();
     expect(proxy.sent.slice(before).join()).toContain("END) AS timeline\0");
   });
 

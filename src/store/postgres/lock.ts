@@ -8,7 +8,7 @@ import type { Value } from "./connection/connection.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
 import { FreeLockWriter } from "./free-lock-writer.ts";
 import { HeartbeatAges, HeartbeatWriter } from "./heartbeats.ts";
-import { LockReader } from "./lock-reader.ts";
+import { SettledReader } from "./settled-reader.ts";
 import { MICROS, pastPrefix, TIMELINE } from "./sql.ts";
 import type { Tables } from "./schema/tables.ts";
 
@@ -52,10 +52,12 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
   const ownHeartbeats = new HeartbeatWriter(own, tables);
   const usersHeartbeats = new HeartbeatWriter(users, tables);
   const freeLocks = new FreeLockWriter(users, tables);
-  const usersRows = new LockReader<Row>(
-    users,
-    `${columns} WHERE name = ANY ($1::text[]) AND token > 0`,
-  );
+  const usersRows = new SettledReader<Row>(users, {
+    what: "read the lock",
+    maxNames: 500,
+    text: `${columns} WHERE name = ANY ($1::text[]) AND token > 0`,
+    valuesOf: (names) => [names],
+  });
   const writerOf = (name: string) => (isUsersRow(name) ? users : own);
   const heartbeatsOf = (name: string) => (isUsersRow(name) ? usersHeartbeats : ownHeartbeats);
 
@@ -109,9 +111,9 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
       checkLockRow(name);
       const text = `${columns} WHERE name = $1 AND token > 0`;
       // Readers of the leader's lock never wait for abandoned writes.
-      const row = isUsersRow(name)
+      const [row] = isUsersRow(name)
         ? await usersRows.read(name, options)
-        : (await own.lane.read<Row>("read the lock", options, text, [name]))[0];
+        : await own.lane.read<Row>("read the lock", options, text, [name]);
       return row === undefined ? null : lockRow(row);
     },
 

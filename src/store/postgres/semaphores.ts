@@ -28,6 +28,7 @@ import {
   sortKey,
   TIMELINE,
 } from "./sql.ts";
+import { SettledReader } from "./settled-reader.ts";
 import type { Tables } from "./schema/tables.ts";
 
 /** Microseconds for which rows of drained semaphores stay. A change that was planned earlier must find them. */
@@ -35,7 +36,17 @@ const DRAINED_MICROS = 3_600_000_000;
 /** Maximum semaphores whose rows a node remembers, and maximum rows of each. */
 const MAX_REMEMBERED = { semaphores: 1_000, rows: 32 };
 
+/** Maximum semaphores in one read, since each may have thousands of rows. */
+const MAX_READ = 64;
+
 type StoredRow = Omit<Entry, "leader">;
+
+/** A row of a semaphore with the semaphore's key and version. A semaphore without rows has one whose `key` is null. */
+interface ReadRow {
+  readonly name: string;
+  readonly version: string | null;
+  readonly key: string | null;
+}
 
 /** The planned change of one semaphore. */
 interface Plan extends PermitWrites {
@@ -56,24 +67,39 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
   const isPermit = `starts_with(l.key, '${CALLER_PREFIX}') AND octet_length(l.key) <= ${MAX_CALLER_KEY_BYTES}`;
   const isSemaphore = (text: string) => prefixRange(text, semaphoreKey(""));
   const writer = new GuardedWriter(writes, tables);
-  /** All rows of small semaphores after this node's last change, by key. */
+  // LIMIT and OFFSET make the planner search the indexes for each semaphore.
+  const reader = new SettledReader<ReadRow>(writer, {
+    what: "read a semaphore",
+    maxNames: MAX_READ,
+    text: `SELECT s.id AS name, k.newest AS version, l.key, l.id, l.value
+      FROM unnest($1::uuid[], $2::text[]) AS s (hash, id)
+      LEFT JOIN LATERAL (SELECT newest FROM ${tables.keys} AS k WHERE k.hash = s.hash LIMIT 1) AS k ON true
+      LEFT JOIN LATERAL (SELECT * FROM ${table} AS l WHERE l.hash = s.hash OR l.id = s.id AND ${isPermit} OFFSET 0)
+        AS l ON true
+      ORDER BY l.timestamp, l.key`,
+    valuesOf: (keys) => [keys.map(keyHash), keys],
+  });
+  /** All rows of small semaphores at this node's last read or change, by key. */
   const remembered = new RecentMap<
     string,
     Pick<Plan, "version"> & { readonly rows: readonly StoredRow[] }
   >(MAX_REMEMBERED.semaphores);
 
   /**
-   * Plans a hand-over without a read; null for other changes. Its write checks the version, and it adds no permit on
-   * balance, so outdated rows do no harm.
+   * Plans a change without a read; null if the remembered rows do not allow all of it. The write checks the version.
+   * Only another program's deletion escapes that check, and it leaves fewer permits than the plan has counted.
    */
-  function planHandOver(change: PermitChange): Plan | null {
-    const { semaphore, acquire, release } = change;
+  function planFromMemory(change: PermitChange): Plan | null {
+    const { semaphore, acquire, release, revoke = [] } = change;
     const key = semaphoreKey(semaphore);
     const last = remembered.get(key);
-    if (last === undefined || acquire.length === 0 || acquire.length > release.length) return null;
+    if (last === undefined || acquire.length + release.length === 0 || revoke.length > 0)
+      return null;
     const found = decodeRows(semaphore, last.rows);
     const grants = new Map(found.permits.map(({ owner, grant }) => [owner, grant]));
+    // A repetition would write nothing, and so check no version.
     if (release.some(({ owner, grant }) => grants.get(owner) !== grant)) return null;
+    if (acquire.some(({ owner, grant }) => grants.get(owner) === grant)) return null;
     const planned = planPermitChange(found, change);
     return planned.outcomes.every((outcome) => outcome === "acquired")
       ? { ...planned, ...last, key }
@@ -191,12 +217,12 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
 
     async read(name, options = {}) {
       checkName(name, "semaphore name");
-      const text = `SELECT l.key, l.id, l.value FROM ${table} AS l
-        WHERE l.hash = $1::uuid OR l.id = $2 AND ${isPermit} ORDER BY l.timestamp, l.key`;
       const key = semaphoreKey(name);
       remembered.delete(key); // the read may show another program's changes
-      const values = [keyHash(key), key];
-      const rows = await writer.readSettled<StoredRow>("read a semaphore", options, text, values);
+      const found = await reader.read(key, options);
+      const rows = found.filter((row): row is ReadRow & StoredRow => row.key !== null);
+      const version = found[0]?.version ?? null;
+      if (rows.length <= MAX_REMEMBERED.rows) remembered.set(key, { version, rows });
       return semaphoreRows(decodeRows(name, rows));
     },
 
@@ -217,9 +243,8 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       if (changes.length === 0) return [];
       const rest = timeLeft(writes.runtime.clock, options);
       for (;;) {
-        const handOvers = changes.map(planHandOver).filter((each) => each !== null);
-        const plans =
-          handOvers.length === changes.length ? handOvers : await plan(changes, fence, rest());
+        const known = changes.map(planFromMemory).filter((each) => each !== null);
+        const plans = known.length === changes.length ? known : await plan(changes, fence, rest());
         if (await write(plans, fence, rest())) return plans.map(({ outcomes }) => outcomes);
       }
     },

@@ -126,10 +126,13 @@ export class PermitLeases {
     checkSemaphoreName(semaphore);
     checkName(owner, "owner");
     using operation = this.#begin(semaphore, call);
-    const found = await this.#find({ semaphore, owner }, operation);
+    const known = this.#knownGrant({ semaphore, owner });
+    const releaseGrant = known !== null && isOfHold(known, hold) ? known : undefined;
+    const found = await this.#find({ semaphore, owner }, operation, releaseGrant);
     if (found === null || found.waiting || !isOfHold(found.grant, hold)) return false;
     const claim = { semaphore, owner, grant: found.grant };
-    await askLeader(this.options, operation, releasePermit, () => ({ claim }));
+    if (found.released !== true)
+      await askLeader(this.options, operation, releasePermit, () => ({ claim }));
     this.#forget(claim);
     return true;
   }
@@ -175,12 +178,26 @@ export class PermitLeases {
 
   /**
    * Asks the leader for the owner's grant. A leader of an older release may lack the method. A permit then counts as
-   * another holder's, unless this node knows its grant.
+   * another holder's, unless this node knows its grant. The leader releases a permit that has `releaseGrant`.
    */
-  async #find(claim: Omit<PermitClaim, "grant">, operation: Operation): Promise<FoundGrant | null> {
+  async #find(
+    claim: Omit<PermitClaim, "grant">,
+    operation: Operation,
+    releaseGrant?: string,
+  ): Promise<(FoundGrant & { readonly released?: boolean }) | null> {
+    const { random } = this.options.runtime;
+    const release = releaseGrant !== undefined && { releaseGrant, releaseId: random.id() };
+    let attempts = 0;
+    const request = () => {
+      attempts++;
+      return { ...claim, ...release };
+    };
     try {
-      const { reply } = await askLeader(this.options, operation, findPermit, () => claim);
-      return reply.grant === "" ? null : reply;
+      const { reply } = await askLeader(this.options, operation, findPermit, request);
+      if (reply.grant !== "") return reply;
+      // The previous leader may have released the permit for an earlier attempt.
+      const mayBeReleased = releaseGrant !== undefined && attempts > 1;
+      return mayBeReleased ? { grant: releaseGrant, waiting: false } : null;
     } catch (error) {
       if (!HedgerowError.is(error, "not_found", "not_supported")) throw error;
       return { grant: this.#knownGrant(claim) ?? "", waiting: false };

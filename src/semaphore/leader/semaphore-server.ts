@@ -102,15 +102,23 @@ export class SemaphoreServer {
     return { lost, leaseMs: this.options.timing.leaseMs };
   }
 
-  async serveFind({ semaphore, owner }: FindPermitRequest) {
+  async serveFind({ semaphore, owner, releaseGrant, releaseId = "" }: FindPermitRequest) {
     checkSemaphoreName(semaphore);
     checkName(owner, "owner");
-    const found = await this.#inTerm(async (term) => {
+    if (Math.max(releaseGrant?.length ?? 0, releaseId.length) > MAX_GRANT_BYTES)
+      throw malformedError();
+    const response = await this.#inTerm(async (term) => {
       const allocator = term.allocator(semaphore);
       await allocator.open();
-      return allocator.state.grantOf(owner);
+      const found = allocator.state.grantOf(owner);
+      if (releaseGrant === undefined) return found;
+      const isHeld = found?.grant === releaseGrant && !found.waiting;
+      if (!isHeld && term.releaseIds.get(releaseGrant) !== releaseId) return found;
+      term.releaseIds.set(releaseGrant, releaseId);
+      await term.release(semaphore, { owner, grant: releaseGrant }, "");
+      return { grant: releaseGrant, released: true };
     });
-    return found ?? {};
+    return response ?? {};
   }
 
   /** Revokes an owner's permit for an operator. */

@@ -35,6 +35,8 @@ export class SemaphoreTerm implements AllocatorTerm {
   readonly waiters: WaiterRegistry;
   readonly committer: PermitCommitter;
   readonly warner: RateLimitedWarner;
+  /** Ids of the `FindPermit` requests that have released grants, by grant. */
+  readonly releaseIds = new RecentMap<string, string>(MAX_RELEASED);
   readonly #allocators = new Map<string, PermitAllocator>();
   /** Time of each release. A request for one of these grants arrived late, and must not take a permit. */
   readonly #released = new RecentMap<string, number>(MAX_RELEASED);

@@ -1,5 +1,7 @@
 // Callers without a stream, behind a balancer that sends each call to another node.
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
+import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HAND_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
@@ -164,6 +166,51 @@ test("with an earlier leader an owner renews and releases its permit only throug
   }
   expect(caller.release(third).value).toBe(false);
   expect(caller.release(second).value).toBe(true);
+  expect(story.owners()).toEqual([]);
+});
+
+/** Replaces the leader's handler of FindPermit. */
+function changeFind(change: (handle: PeerRoute["handle"]) => PeerRoute["handle"]): void {
+  const [{ address, machine, core }] = nodes;
+  const routes = core.routes.map((route) =>
+    route.method.name === "FindPermit" ? { ...route, handle: change(route.handle) } : route,
+  );
+  story.cluster.network.listen(address, machine, routes, core.streamRoutes);
+}
+
+test("if the leader only finds a permit, as before 0.8.0, the node releases it by a second call", () => {
+  changeFind(
+    (handle) => (request, call) =>
+      handle({ ...(request as object), releaseGrant: undefined }, call),
+  );
+  const [, second] = nodes;
+  const caller = new Caller("a");
+  story.value(caller.acquire(0, second));
+  expect(caller.release(second).value).toBe(true);
+  expect(story.owners()).toEqual([]);
+});
+
+test("if the response to a release is lost, the caller still learns that it has released its permit", () => {
+  let responses = 0;
+  changeFind((handle) => async (request, call) => {
+    const response = await handle(request, call);
+    if (responses++ === 0) throw new HedgerowError("outcome_unknown", "the response is lost");
+    return response;
+  });
+  const [, second] = nodes;
+  const caller = new Caller("a");
+  story.value(caller.acquire(0, second));
+  expect([caller.release(second).value, responses]).toEqual([true, 2]);
+  expect(story.owners()).toEqual([]);
+});
+
+test("a node that knows an outdated grant releases the permit that the owner has now", () => {
+  const [, second, third] = nodes;
+  const caller = new Caller("a");
+  story.value(caller.acquire(0, second));
+  expect(caller.release(third).value).toBe(true);
+  story.value(caller.acquire(0, third));
+  expect([caller.release(second).value, caller.release(third).value]).toEqual([true, false]);
   expect(story.owners()).toEqual([]);
 });
 

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import {
   AcquirePermitRequestSchema,
+  AcquirePermitResponse_Outcome as Outcome,
   AwaitPermitsRequestSchema,
   ReleasePermitRequestSchema,
   RenewPermitsRequestSchema,
@@ -62,42 +63,50 @@ const requests = (server: SemaphoreServer) => ({
     server.serveRenew(create(RenewPermitsRequestSchema, request)),
 });
 
-test("impossible requests are rejected", async () => {
-  const { acquire, await: ask, release, renew } = requests(serverOf());
-  const many = Array.from({ length: 1_001 }, () => CLAIM);
-  const wrong = [
-    acquire({}),
-    acquire({ ...FINE, claim: { ...CLAIM, semaphore: "a b" } }),
-    acquire({ ...FINE, claim: { ...CLAIM, semaphore: "" } }),
-    acquire({ ...FINE, claim: { ...CLAIM, owner: "" } }),
-    acquire({ ...FINE, claim: { ...CLAIM, grant: "" } }),
-    acquire({ ...FINE, claim: { ...CLAIM, grant: "g".repeat(65) } }),
-    acquire({ ...FINE, limit: 0 }),
-    acquire({ ...FINE, holder: "" }),
-    acquire({ ...FINE, incarnation: 0n }),
-    acquire({ ...FINE, incarnation: 2n ** 60n }),
-    ask({ holder: "h:1", incarnation: 0n }),
-    ask({ holder: "", incarnation: 5n }),
-    ask({ holder: "h:1", incarnation: 5n, grants: many.map(({ grant }) => grant) }),
-    release({}),
-    release({ claim: { ...CLAIM, owner: "\uD800" } }),
-    renew({ claims: [CLAIM, {}] }),
-    renew({ claims: many }),
-  ];
-  for (const call of wrong) await expectCode(call, "invalid_argument");
-  await acquire(FINE);
+type Call = (server: ReturnType<typeof requests>) => Promise<unknown>;
+
+const TOO_MANY = Array.from({ length: 1_001 }, () => CLAIM);
+const withClaim = (claim: Partial<typeof CLAIM>) => ({ ...FINE, claim: { ...CLAIM, ...claim } });
+const POLL = { holder: "h:1", incarnation: 5n };
+
+const MALFORMED: Readonly<Record<string, Call>> = {
+  "an empty acquisition": (server) => server.acquire({}),
+  "a semaphore's name with a space": (server) => server.acquire(withClaim({ semaphore: "a b" })),
+  "an empty semaphore's name": (server) => server.acquire(withClaim({ semaphore: "" })),
+  "an empty owner": (server) => server.acquire(withClaim({ owner: "" })),
+  "an empty grant": (server) => server.acquire(withClaim({ grant: "" })),
+  "a grant of 65 bytes": (server) => server.acquire(withClaim({ grant: "g".repeat(65) })),
+  "the limit 0": (server) => server.acquire({ ...FINE, limit: 0 }),
+  "an acquisition without a holder": (server) => server.acquire({ ...FINE, holder: "" }),
+  "an acquisition without an incarnation": (server) => server.acquire({ ...FINE, incarnation: 0n }),
+  "an incarnation beyond 53 bits": (server) => server.acquire({ ...FINE, incarnation: 2n ** 60n }),
+  "a poll without an incarnation": (server) => server.await({ ...POLL, incarnation: 0n }),
+  "a poll without a holder": (server) => server.await({ ...POLL, holder: "" }),
+  "a poll of 1,001 grants": (server) =>
+    server.await({ ...POLL, grants: TOO_MANY.map(({ grant }) => grant) }),
+  "a release without a claim": (server) => server.release({}),
+  "an owner with half a surrogate pair": (server) =>
+    server.release({ claim: { ...CLAIM, owner: "\uD800" } }),
+  "a renewal with an empty claim": (server) => server.renew({ claims: [CLAIM, {}] }),
+  "a renewal of 1,001 claims": (server) => server.renew({ claims: TOO_MANY }),
+};
+
+test.each(Object.entries(MALFORMED))("%s is rejected, and takes no permit", async (_, call) => {
+  const server = requests(serverOf());
+  await expectCode(call(server), "invalid_argument");
+  expect((await server.acquire(FINE)).outcome).toBe(Outcome.ACQUIRED);
 });
 
-test("a node that does not lead names the leader", async () => {
-  const { acquire, await: ask, release, renew } = requests(serverOf({ leads: false }));
-  for (const call of [
-    acquire(FINE),
-    ask({ holder: "h:1", incarnation: 5n, waitMs: 5 }),
-    release({ claim: CLAIM }),
-    renew({ claims: [CLAIM] }),
-  ]) {
-    expect((await expectCode(call, "not_leader")).leader?.address).toBe("10.0.0.9:8080");
-  }
+const VALID: Readonly<Record<string, Call>> = {
+  "an acquisition": (server) => server.acquire(FINE),
+  "a poll": (server) => server.await({ ...POLL, waitMs: 5 }),
+  "a release": (server) => server.release({ claim: CLAIM }),
+  "a renewal": (server) => server.renew({ claims: [CLAIM] }),
+};
+
+test.each(Object.entries(VALID))("a follower names the leader for %s", async (_, call) => {
+  const error = await expectCode(call(requests(serverOf({ leads: false }))), "not_leader");
+  expect(error.leader?.address).toBe("10.0.0.9:8080");
 });
 
 test("without a log table there are no semaphores", async () => {
@@ -111,7 +120,7 @@ test("the end of a term ends all waits", async () => {
   const { acquire, await: ask } = requests(server);
   await acquire(FINE);
   const waits = { ...FINE, claim: { ...CLAIM, owner: "p", grant: "h" }, wait: true };
-  expect((await acquire(waits)).outcome).toBe(2);
+  expect((await acquire(waits)).outcome).toBe(Outcome.WAITING);
   const waiting = ask({ holder: "h:1", incarnation: 5n, grants: ["h"], waitMs: 60_000 });
   server.onLeaseChange(false);
   // The next term begins without waiters.

@@ -6,6 +6,8 @@ import { isOnlyListener, localListenerUrl } from "./local-listener.ts";
 const TOKEN_VARIABLE = "HEDGEROW_TOKEN";
 const NODE_FILE_VARIABLE = "HEDGEROW_CLIENT_TOKEN_FILE";
 const NODE_LIST_VARIABLE = "HEDGEROW_CLIENT_TOKENS";
+/** A line of the node's tokens with a scope. The group is its token. */
+const SCOPE_LINE = /^scope\s+\S+\s+(\S+)\s+\S/i;
 
 export interface TokenChoice {
   /** URLs, at least one. They are tried in order, repeatedly. */
@@ -34,7 +36,7 @@ export async function findToken(
     : undefined;
 }
 
-/** The local node's first token that may write, or else its first one. */
+/** The local node's first token that may write, or else its first one without a scope, or else its first one. */
 async function findNodeToken(environment: Environment): Promise<Token> {
   const path = settingText(environment[NODE_FILE_VARIABLE] ?? "");
   const list = settingText(environment[NODE_LIST_VARIABLE] ?? "");
@@ -45,7 +47,8 @@ async function findNodeToken(environment: Environment): Promise<Token> {
       path === ""
         ? parseTokenList(list, NODE_LIST_VARIABLE)
         : parseTokens(await readText(NODE_FILE_VARIABLE, path), `${NODE_FILE_VARIABLE} ${path}`);
-    return (listed.find(({ permission }) => permission === "write") ?? listed[0])?.token ?? "";
+    const firstWith = (wanted: string) => listed.find(({ permission }) => permission === wanted);
+    return (firstWith("write") ?? firstWith("read") ?? listed[0])?.token ?? "";
   });
 }
 
@@ -60,18 +63,19 @@ async function readText(setting: string, path: string): Promise<string> {
   return (await readSecretFile(setting, path)).text;
 }
 
-/** Reads the token. Throws `invalid_argument` if the file has none. */
+/** Reads the file's first token, but prefers one without a scope. Throws `invalid_argument` if the file has none. */
 async function readToken(path: string): Promise<string> {
-  const [first] = contentLines(await readText("--token-file", path));
+  const lines = contentLines(await readText("--token-file", path));
+  const first = lines.find(({ text }) => !SCOPE_LINE.test(text)) ?? lines[0];
   if (first === undefined) {
     throw usageError(`--token-file ${path} holds no token: give one`);
   }
   return parseToken(first.text, `--token-file ${path} line ${first.number}`);
 }
 
-/** Parses a token, which may follow `rw` or `ro`. Throws `invalid_argument` with the `source`, but without the text. */
+/** Parses a token, or a line of the node's tokens. Throws `invalid_argument` with the `source`, but without the text. */
 function parseToken(text: string, source: string): string {
-  const token = unquoted(text.replace(/^r[wo]\s+/i, ""));
+  const token = unquoted(SCOPE_LINE.exec(text)?.[1] ?? text.replace(/^r[wo]\s+/i, ""));
   if (/^[\w.~+/-]+=*$/.test(token)) return token;
   const fix = "give one token of letters, digits and - . _ ~ + /";
   throw usageError(`${source}: ${fix}`);

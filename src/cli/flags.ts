@@ -48,7 +48,7 @@ export const SERVE_FLAGS = {
     },
     clientTokenFile: {
       ...values.optionalPath,
-      help: "client tokens, one per line: rw TOKEN (full access) or ro TOKEN (read only); reloaded on change; empty, and without --client-tokens: no authentication",
+      help: "client tokens, one per line: rw TOKEN (full access), ro TOKEN (read only) or scope NAME TOKEN rw:PREFIX/* (only these names); reloaded on change; empty, and without --client-tokens: no authentication",
     },
     clientTokens: {
       ...values.optionalSecret("ENTRY,..."),

@@ -7,8 +7,8 @@ import type { Logger } from "../observe/logger.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { findAdapter, shownStore } from "../store/open.ts";
-import type { ClientTokens } from "./access/access.ts";
 import type { ClientLimits } from "./access/client-address.ts";
+import type { NodeTokens } from "./access/tokens.ts";
 import type { HttpAppOptions } from "./app.ts";
 import type { Dismissal } from "./dismissal.ts";
 import type { GrpcListener } from "./grpc/listener.ts";
@@ -47,7 +47,7 @@ export type DevelopmentRoutes = Pick<HttpAppOptions, "controlUrl" | "testRoutes"
 interface Opened {
   readonly http: HttpListener;
   readonly grpc: GrpcListener | null;
-  readonly tokens: ClientTokens | undefined;
+  readonly tokens: NodeTokens | undefined;
   readonly services: Awaited<ReturnType<typeof loadServices>>;
   readonly resources: AsyncDisposableStack;
 }
@@ -118,6 +118,7 @@ export class ClientListeners implements AsyncDisposable {
     const { http, grpc, tokens, services } = this.opened;
     const settings = reportedSettings(config);
     const api = services.createClientApi(node, clock, config, parts, settings, tokens);
+    if (tokens !== undefined) parts.followTokens(tokens);
     this.#dismissal = api.dismissal;
     this.#spill = parts.spill;
     const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };

@@ -10,10 +10,11 @@ import {
   permissionFor,
   type ClientTokens,
 } from "./access/access.ts";
+import { isScopedPath } from "./access/scoped-methods.ts";
 
 /**
  * Ends all streams when the listener stops, and the streams of a token when that loses its permission. A dismissal ends
- * the streams of all clients but the attached processes.
+ * the streams of all clients but the attached processes. `RevocableCalls` ends a stream whose scope loses its name.
  */
 export class StreamTerminator {
   readonly #stop = new AbortController();
@@ -45,7 +46,8 @@ export class StreamTerminator {
     const isSpared = this.dismissal?.spares(attachment) === true;
     const { signal } = isSpared ? this.#stop : this.#dismiss;
     if (this.tokens === null || signal.aborted || isOpen(call.path)) return signal;
-    const key = `${isSpared} ${permissionFor(call.path)} ${bearerToken(call.authorization)}`;
+    const needed = `${permissionFor(call.path)} ${isScopedPath(call.path)}`;
+    const key = `${isSpared} ${needed} ${bearerToken(call.authorization)}`;
     const opened = this.#opened.get(key) ?? { end: new AbortController(), call, isSpared };
     this.#opened.set(key, opened);
     return opened.end.signal;

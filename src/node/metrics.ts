@@ -25,6 +25,7 @@ import type { NodeCounts } from "./counts.ts";
 import type { FeedCounts } from "./feed-directory.ts";
 import { memberInfo } from "./member-info.ts";
 import type { NodeRoute } from "./node-route.ts";
+import type { TokenReport } from "./token-report.ts";
 
 // Loaded when metrics are first read. Until then the parts only count in plain numbers.
 
@@ -50,6 +51,7 @@ export interface MeasuredNode {
   readonly topics: Topics;
   readonly clientMemory: ClientMemory;
   readonly feeds: FeedCounts;
+  readonly tokens: TokenReport;
   readonly label: string;
 }
 
@@ -77,7 +79,16 @@ export function memberSideMetrics(measured: MeasuredNode): Family[] {
       counter hedgerow_feed_refusals_total ${feeds.refusals}
         Feed items that this node refused, since their client or the node had too many.`,
     ...clientMemoryMetrics(measured.clientMemory),
+    ...tokenMetrics(measured.tokens),
   ];
+}
+
+function tokenMetrics({ problem, scopeRefusals }: TokenReport): Family[] {
+  return metrics`
+    gauge hedgerow_client_tokens_invalid ${Number(problem !== null)}
+      1 while the token file is invalid, so its previous tokens stay in use.
+    counter hedgerow_scope_refusals_total ${by("scope", Object.fromEntries(scopeRefusals))}
+      Calls, streams and feed items that this node refused or ended as outside a scope.`;
 }
 
 function clientMemoryMetrics({ used, limit, refusals }: ClientMemory): Family[] {

@@ -65,7 +65,7 @@ test("a token file is accepted, or rejected without showing a token", async () =
       const tokens = await openTokenFile(path, shared);
       tokens.close();
       for (const token of [...TOKENS, text(prng)]) {
-        expect([null, "read", "write"]).toContain(tokens.permissionOf(token));
+        expect<unknown[]>([null, "read", "write"]).toContain(tokens.permissionOf(token));
       }
       for (const token of ["", "rw", "ro", "short"]) expect(tokens.permissionOf(token)).toBeNull();
     });

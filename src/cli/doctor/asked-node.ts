@@ -88,7 +88,8 @@ export class AskedNode {
     const { tokenFile, clientTokenFile, clientTokens } = this.flags;
     const isOwnTyped = isTyped(argv, "clientTokenFile") || isTyped(argv, "clientTokens");
     if (isTyped(argv, "tokenFile") || !(this.isLocal || isOwnTyped)) return { tokenFile };
-    const [listed] = clientTokens === null ? [] : parseTokenList(clientTokens, "--client-tokens");
+    const all = clientTokens === null ? [] : parseTokenList(clientTokens, "--client-tokens");
+    const listed = all.find(({ permission }) => typeof permission === "string") ?? all[0];
     if (listed !== undefined) return { tokenFile: clientTokenFile, token: listed.token };
     return { tokenFile: clientTokenFile ?? tokenFile };
   }

@@ -1,14 +1,13 @@
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { pathOf } from "../../rpc/server.ts";
-
-/** Permission of a token. "write" includes "read". */
-export type Permission = "read" | "write";
+import { type Permission, Scope } from "./scope.ts";
+import { closedError, isScopedPath } from "./scoped-methods.ts";
 
 /** The currently valid tokens. */
 export interface ClientTokens {
-  /** Permission of the token; null if it is invalid. The time of the check depends only on the token's length. */
-  permissionOf(token: string): Permission | null;
+  /** The token's permission for all names, or its scope; null if it is invalid. The time depends only on its length. */
+  permissionOf(token: string): Permission | Scope | null;
   /** Calls `changed` when the tokens have changed, until the caller calls the returned function. */
   onChange(changed: () => void): () => void;
 }
@@ -127,12 +126,18 @@ const NO_TOKEN_FIX =
 
 /**
  * The error with which the HTTP or gRPC listener rejects the call, `unauthenticatedError` or `forbidden`; null if it
- * accepts the call. Without `tokens`, no token is required.
+ * accepts the call. Without `tokens`, no token is required. `RevocableCalls` checks the names in a scope's request.
  */
-export function accessRefusal(
-  tokens: ClientTokens | null,
+export function accessRefusal(tokens: ClientTokens | null, call: ClientCall): HedgerowError | null {
+  const access = accessOf(tokens, call);
+  return access instanceof Scope ? null : access;
+}
+
+/** Like `accessRefusal`, but returns the token's scope if the call may use only its names. */
+export function accessOf(
+  tokens: Pick<ClientTokens, "permissionOf"> | null,
   { path, authorization }: ClientCall,
-): HedgerowError | null {
+): HedgerowError | Scope | null {
   if (tokens === null || isOpen(path)) return null;
   if (authorization === null) return unauthenticatedError("this listener requires a token");
   const token = bearerToken(authorization);
@@ -140,6 +145,8 @@ export function accessRefusal(
   const permission = tokens.permissionOf(token);
   if (permission === null)
     return unauthenticatedError("the token is invalid at this node", INVALID_TOKEN_FIX);
+  if (permission instanceof Scope)
+    return isScopedPath(path) ? permission : closedError(permission, path);
   if (permission === "write" || permissionFor(path) === "read") return null;
   return new HedgerowError(
     "forbidden",

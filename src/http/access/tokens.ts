@@ -1,41 +1,49 @@
-import { HedgerowError } from "../../errors.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
+import type { TokenReport } from "../../node/token-report.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { pollForChanges } from "../../runtime/poll-for-changes.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { readSecretFile } from "../../runtime/secret-file.ts";
 import { contentLines, unquoted } from "../../runtime/text.ts";
 import { FLAG_NAMES } from "../setting-names.ts";
-import type { Permission, ClientTokens } from "./access.ts";
+import type { ClientTokens } from "./access.ts";
+import { type ListedScope, parseEntry, type Permission, Scope } from "./scope.ts";
 
 /** Minimum length, so tokens cannot be guessed. `openssl rand -hex 32` prints 64 characters. */
 const MIN_TOKEN_CHARACTERS = 16;
 const MAX_TOKENS = 256;
 
 const LINE = /^(rw|ro)\s+(\S+)$/i;
+/** A keyword of its own, since `rw TOKEN $RIGHTS` would give full access if the variable were empty. */
+const SCOPE_LINE = /^scope(\s|$)/i;
+/** Errors show the name. It is shorter than any token, so the two cannot change places. */
+const SCOPE_NAME = new RegExp(`^[\\w-]{1,${MIN_TOKEN_CHARACTERS - 1}}$`);
 const TOKEN = /^[\w.~+/-]+=*$/;
 const PERMISSIONS: Readonly<Record<string, Permission>> = { rw: "write", ro: "read" };
 
-/** A token with its permission. */
+/** A token with its permission for all names, or with its scope. */
 interface ListedToken {
   readonly token: string;
-  readonly permission: Permission;
+  readonly permission: Permission | ListedScope;
+}
+
+/** The tokens of a node's listeners. */
+export interface NodeTokens extends ClientTokens {
+  readonly report: TokenReport;
 }
 
 /**
- * Parses a token file: lines `rw TOKEN` and `ro TOKEN`, empty lines, and comments with `#`. `source` names the file
- * in errors. Throws `invalid_argument` with the number of the line, but without tokens.
+ * Parses a token file: lines `rw TOKEN`, `ro TOKEN` and `scope NAME TOKEN RIGHTS`, empty lines, and comments with `#`.
+ * `source` names the file in errors. Throws `invalid_argument` with the number of the line, but without tokens.
  */
 export function parseTokens(text: string, source: string, unit = "line"): ListedToken[] {
-  const listed = new Map<string, Permission>();
+  const listed = new Map<string, ListedToken["permission"]>();
   for (const line of contentLines(text)) {
     const refuse = (fix: string) =>
       new HedgerowError("invalid_argument", `${source} ${unit} ${line.number}: ${fix}`);
-    const [, word = "", quoted = ""] = LINE.exec(line.text) ?? [];
-    const token = unquoted(quoted);
-    const permission = PERMISSIONS[word.toLowerCase()];
-    if (permission === undefined || !TOKEN.test(token)) {
-      throw refuse("give rw TOKEN or ro TOKEN, the token of letters, digits and - . _ ~ + /");
-    }
+    const parsed = SCOPE_LINE.test(line.text) ? parseScopeLine(line.text) : parseLine(line.text);
+    if (typeof parsed === "string") throw refuse(parsed);
+    const { token, permission } = parsed;
     if (token.length < MIN_TOKEN_CHARACTERS) {
       const fix = `the token has fewer than ${MIN_TOKEN_CHARACTERS} characters: openssl rand -hex 32 makes one`;
       throw refuse(fix);
@@ -53,25 +61,66 @@ export function parseTokens(text: string, source: string, unit = "line"): Listed
   return [...listed].map(([token, permission]) => ({ token, permission }));
 }
 
+/** Returns the fix for an invalid line. */
+function parseLine(line: string): ListedToken | string {
+  const [, word = "", quoted = ""] = LINE.exec(line) ?? [];
+  const token = unquoted(quoted);
+  const permission = PERMISSIONS[word.toLowerCase()];
+  if (permission !== undefined && TOKEN.test(token)) return { token, permission };
+  return /(^|\s)r[wo]:/i.test(line)
+    ? "rights need a line of the form scope NAME TOKEN rw:shop/* ro:flags/*, with spaces between them"
+    : "give rw TOKEN or ro TOKEN, the token of letters, digits and - . _ ~ + /";
+}
+
+/** Returns the fix for an invalid line. */
+function parseScopeLine(line: string): ListedToken | string {
+  const [, name = "", quoted = "", ...rights] = line.split(/\s+/);
+  const token = unquoted(quoted);
+  if (rights.length === 0 || !TOKEN.test(token))
+    return "give scope NAME TOKEN rw:shop/*, the token of letters, digits and - . _ ~ + /";
+  if (!SCOPE_NAME.test(name))
+    return `give the scope a name of up to ${MIN_TOKEN_CHARACTERS - 1} letters, digits, - and _, before its token`;
+  const entries = [];
+  for (const [i, word] of rights.entries()) {
+    const entry = parseEntry(word);
+    if (typeof entry === "string") return `right ${i + 1} ${entry}`;
+    entries.push(entry);
+  }
+  return { token, permission: { name, entries } };
+}
+
 /** Parses the value of a setting: the lines of a token file, which commas may separate too. Throws as `parseTokens`. */
 export function parseTokenList(text: string, name: string): ListedToken[] {
   const lines = text.replace(/^(?!\s*#).+/gm, (line) => line.replaceAll(",", "\n"));
   return parseTokens(lines, `${name} ...`, "entry");
 }
 
-/** Checks tokens against a list. Compares the digests of all tokens, so the time of a check reveals nothing. */
-export function tokensOf(listed: readonly ListedToken[]): ClientTokens {
-  const known = listed.map(({ token, permission }) => ({ digest: digestOf(token), permission }));
+/**
+ * Checks tokens against a list. Compares the digests of all tokens, so the time of a check reveals nothing. The counts of
+ * refusals continue those of the `previous` list.
+ */
+export function tokensOf(listed: readonly ListedToken[], previous?: TokenReport): NodeTokens {
+  const scopeRefusals = new Map<string, number>();
+  const scopeOf = (scope: ListedScope): Scope => {
+    const { name } = scope;
+    scopeRefusals.set(name, previous?.scopeRefusals.get(name) ?? 0);
+    return new Scope(scope, () => scopeRefusals.set(name, (scopeRefusals.get(name) ?? 0) + 1));
+  };
+  const known = listed.map(({ token, permission }) => ({
+    digest: digestOf(token),
+    permission: typeof permission === "string" ? permission : scopeOf(permission),
+  }));
   return {
     permissionOf(token) {
       const shown = digestOf(token);
-      let found: Permission | null = null;
+      let found: Permission | Scope | null = null;
       for (const { digest, permission } of known) {
         if (crypto.timingSafeEqual(digest, shown)) found = permission;
       }
       return found;
     },
     onChange: () => () => {}, // the list never changes
+    report: { problem: null, scopeRefusals },
   };
 }
 
@@ -90,7 +139,7 @@ export async function openTokenFile(
   path: string,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   name = FLAG_NAMES.clientTokenFile,
-): Promise<ClientTokens & { close(): void }> {
+): Promise<NodeTokens & { close(): void }> {
   let warned: string | null = null;
   const read = async () => {
     const { text, warning } = await readSecretFile(name, path);
@@ -100,20 +149,31 @@ export async function openTokenFile(
   };
   const first = await read();
   let current = tokensOf(first);
+  let problem: string | null = null;
+  const readAgain = async () => {
+    try {
+      const listed = await read();
+      problem = null;
+      return listed;
+    } catch (error) {
+      problem = messageOf(error);
+      throw error;
+    }
+  };
   const followers = new Set<() => void>();
   const close = pollForChanges({
     clock,
     everyMs: RELOAD_TOKENS_MS,
     first,
-    read,
+    read: readAgain,
     textOf: (listed) => JSON.stringify(listed),
     onChange: (listed) => {
-      current = tokensOf(listed);
+      current = tokensOf(listed, current.report);
       logger.info("new client tokens in use", { tokens: listed.length });
       for (const changed of followers) changed();
     },
-    onProblem: (problem) => {
-      logger.warn("invalid client tokens: the previous ones stay in use", { error: problem });
+    onProblem: (error) => {
+      logger.warn("invalid client tokens: the previous ones stay in use", { error });
     },
   });
   return {
@@ -121,6 +181,14 @@ export async function openTokenFile(
     onChange(changed) {
       followers.add(changed);
       return () => void followers.delete(changed);
+    },
+    report: {
+      get problem() {
+        return problem;
+      },
+      get scopeRefusals() {
+        return current.report.scopeRefusals;
+      },
     },
     close,
   };

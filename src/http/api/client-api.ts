@@ -150,6 +150,7 @@ export function createClientApi(
     ends,
     gate: gates.streamToLeader,
   });
+  const revocable = tokens && new RevocableCalls(tokens);
   const gated = [
     serve(status, async ({ askMembers, askLogTime, askReadiness, askProcesses = false }) => {
       const reporting = parts.processReporter.report(askProcesses); // never rejects
@@ -189,13 +190,15 @@ export function createClientApi(
     ...parts.spillCalls.clientRoutes,
     serve(methods.spillClose, (request) => spillClose(node, request)),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
-    ...operatorRoutes(parts, (call) => callerOf(call, limits)),
+    ...operatorRoutes(parts, (call) => ({
+      caller: callerOf(call, limits),
+      scope: revocable?.scopeNameOf(call),
+    })),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
     ...attachmentRoutes(node, parts),
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),
   ].map(gate);
-  const revocable = tokens && new RevocableCalls(tokens);
   const routes = gated
     .map((route) => withWaitMemory(withReservation(route), memory))
     .map((route) => revocable?.guard(route) ?? route);
@@ -215,7 +218,7 @@ export function createClientApi(
     watchMembers: (request, context) => watchMembers(node, clock, request, context),
     watchLog: (request, context) => watchLog(node, clock, request, context),
     watchPrefix: (request, context) => watchPrefix(node, clock, request, context),
-    watchFeed: (request, context) => feeds.watchFeed(request, context),
+    watchFeed: (request, context) => feeds.watchFeed(request, context, revocable),
     subscribe: (request, context) => feeds.subscribe(request, context),
     watchAttachment: (request, context) => watchAttachment(parts, clock, request, context),
     holdLock: (request, context) => holdLock(node, clock, holds, request, context),
@@ -264,6 +267,8 @@ export function createClientApi(
       );
       for (const [name, handle] of Object.entries(streams)) {
         const limited = (request: never, context: HandlerContext) => {
+          // A feed follows its scope itself.
+          if (name !== "watchFeed") revocable?.beginStream(request, context);
           gates[name as keyof typeof streams].enter(clientOf(context, limits), context);
           (context as CallContext).meter?.openStream();
           return handle(request, context);

@@ -9,15 +9,15 @@ import { runToWire, scheduleToWire } from "./schedules.ts";
 
 const { method } = HedgerowService;
 
-/** Handlers for the operator's calls. `callerOf` gives a client's address. */
+/** Handlers for the operator's calls. `callerOf` gives a client's address and scope, for the log. */
 export function operatorRoutes(
   parts: ClientParts,
-  callerOf: (call: ServedCall) => string,
+  callerOf: (call: ServedCall) => LogFields,
 ): PeerRoute[] {
   // Logged before the call, whose outcome may stay unknown. A warning, since the library's default logger drops
   // lower levels.
   const log = (action: string, call: ServedCall, fields: LogFields) =>
-    parts.logger.warn(`a client asks ${action}`, { ...fields, caller: callerOf(call) });
+    parts.logger.warn(`a client asks ${action}`, { ...fields, ...callerOf(call) });
   const statePrefixes = () => {
     if (parts.statePrefixes === null) throw needsStoreError("a state prefix");
     return parts.statePrefixes;

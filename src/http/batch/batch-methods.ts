@@ -57,12 +57,15 @@ export function batchKinds(
   const deadlines = new Deadlines(options.clock);
   const carry = (method: DescMethod): [string, CarriedMethod] => {
     const { handle } = routes.findLast((route) => route.method === method) as PeerRoute;
-    return [method.name, { handle, ...codingOf(method) }];
+    return [method.name, { method, handle, ...codingOf(method) }];
   };
   return new Map(
     BATCH_METHODS.map(({ name, method, carries }) => {
       const carried = new Map(carries.map(carry));
-      const checkAccess = revocable?.checkAccess.bind(revocable, method);
+      const checkAccess: BatchKind["checkAccess"] =
+        revocable === null
+          ? undefined
+          : (headers) => revocable.checkAccess({ method, request: {}, headers });
       const own = { carried, checkAccess, sizes: sizes[name], isReadOnly: name === "reads" };
       return [method, { ...options, ...own, deadlines }];
     }),
@@ -70,7 +73,7 @@ export function batchKinds(
 }
 
 /** Decodes the requests of a carried method, and encodes its responses. */
-export function codingOf({ input, output }: DescMethod): Omit<CarriedMethod, "handle"> {
+export function codingOf({ input, output }: DescMethod): Omit<CarriedMethod, "method" | "handle"> {
   return {
     decodeRequest: (bytes) => decodeFast(input, bytes),
     encodeResponse: (response) => encodeFast(output, response as MessageFields),
@@ -85,9 +88,9 @@ export async function* batchResults(
 ): AsyncIterable<{ results: ResultInBatch[] }> {
   // `CallRunner` reports the signal's reason if the node's stop or the deadline has aborted it.
   if (context.signal.aborted) throw new HedgerowError("canceled", "the caller left");
-  kind.checkAccess?.(context.requestHeader);
+  const headers = context.requestHeader;
   const reply = replyReservationOf(context);
-  const batch = new CallBatch(kind, { calls, timeoutMs: context.timeoutMs(), reply });
+  const batch = new CallBatch(kind, { calls, timeoutMs: context.timeoutMs(), reply, headers });
   // The context's signal would also cancel the calls when the node stops. `openCall` creates all contexts.
   (context as CallContext).onEnd = () => batch.cancel();
   while (!batch.isDone) yield { results: await batch.next() };

@@ -1,4 +1,4 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import type { Deadlines, Expiring } from "../../concurrency/deadlines.ts";
 import { ERROR_CODES, HedgerowError } from "../../errors.ts";
 import type { BatchedCall, BatchedResultSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -11,6 +11,8 @@ import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { LATE_MS, lateError } from "../../rpc/server.ts";
 import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import type { Scope } from "../access/scope.ts";
+import { requestRefusal } from "../access/scoped-methods.ts";
 
 /** Maximum calls of a batch. All start in one turn of the event loop, and a follower forwards as many in one request. */
 export const MAX_BATCH_CALLS = 256;
@@ -29,6 +31,7 @@ export interface ResultInBatch {
 
 /** A method that a batch carries. */
 export interface CarriedMethod {
+  readonly method: DescMethod;
   /** Returns null if the call had no effect, and must be sent alone. */
   readonly handle: PeerRoute["handle"];
   /** Throws `invalid_argument` if the bytes are not such a request. */
@@ -47,8 +50,8 @@ export interface BatchKind {
   readonly isReadOnly: boolean;
   /** Timeout of a call without its own. */
   readonly timeoutMs: number;
-  /** Throws if the token has lost its permission while the request was arriving. Absent without tokens. */
-  readonly checkAccess?: ((headers: Headers) => void) | undefined;
+  /** Returns the token's scope, or null. Throws if the token has lost its permission. Absent without tokens. */
+  readonly checkAccess?: ((headers: Headers | undefined) => Scope | null) | undefined;
   readonly deadlines: Deadlines;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -60,6 +63,8 @@ interface BatchRequest {
   /** Shortens the timeouts of the calls. undefined: the request has no timeout. */
   readonly timeoutMs: number | undefined;
   readonly reply: ReplyReservation | undefined;
+  /** Absent: the request has no token. */
+  readonly headers?: Headers;
 }
 
 const SEND_ALONE: Outcome = { case: "sendAlone", value: true };
@@ -73,6 +78,8 @@ export class CallBatch {
   readonly timeoutMs: number = 0;
   readonly #canceled = new AbortController();
   readonly #reply: ReplyReservation | undefined;
+  /** The names that the calls may use; null: all. */
+  readonly #scope: Scope | null;
   /** Number of calls without a result. */
   #running: number;
   /** Results that `next` has not returned yet. */
@@ -82,11 +89,12 @@ export class CallBatch {
   /** Continues `next`; null unless that waits. */
   #wake: (() => void) | null = null;
 
-  /** Starts the calls in their order. Throws `too_large` before it starts any. */
+  /** Starts the calls in their order. Throws `unauthenticated`, `forbidden` or `too_large` before it starts any. */
   constructor(
     private readonly kind: BatchKind,
-    { calls, timeoutMs: maxTimeoutMs = MAX_TIMEOUT_MS, reply }: BatchRequest,
+    { calls, timeoutMs: maxTimeoutMs = MAX_TIMEOUT_MS, reply, headers }: BatchRequest,
   ) {
+    this.#scope = kind.checkAccess?.(headers) ?? null;
     if (calls.length > MAX_BATCH_CALLS) {
       throw new HedgerowError("too_large", `the batch has over ${MAX_BATCH_CALLS} calls: split it`);
     }
@@ -163,10 +171,13 @@ export class CallBatch {
   async #run(call: RunningCall, request: Uint8Array): Promise<void> {
     const carried = this.kind.carried.get(call.method);
     if (carried === undefined) return this.#end(call, SEND_ALONE, "send_alone");
-    const { handle, decodeRequest, encodeResponse } = carried;
+    const { method, handle, decodeRequest, encodeResponse } = carried;
     this.kind.deadlines.add(call);
     try {
-      const response = await handle(decodeRequest(request), call);
+      const message = decodeRequest(request);
+      const refusal = this.#scope && requestRefusal(this.#scope, method, message);
+      if (refusal !== null) throw refusal;
+      const response = await handle(message, call);
       if (call.isOver) return;
       const value = response === null ? null : encodeResponse(response);
       if (value === null || !this.#fits(value.length)) this.#end(call, SEND_ALONE, "send_alone");

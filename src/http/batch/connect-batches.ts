@@ -80,8 +80,8 @@ async function serve(
     const timeoutMs = timeoutOf({ protocol: "connect", headers });
     const body = await readBytes(request, kind.clock, HEADER_BYTES + maxBytes, shutdown, meter);
     if (signal.aborted) throw new HedgerowError("canceled", "the caller left");
-    kind.checkAccess?.(headers);
-    batch = new CallBatch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
+    const calls = callsOf(method, body, maxBytes);
+    batch = new CallBatch(kind, { calls, timeoutMs, reply, headers });
   } catch (error) {
     meter?.release();
     return refuse(request, handlerError(error, method.name, kind.logger));

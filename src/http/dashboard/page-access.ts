@@ -1,10 +1,11 @@
-import { bearerToken, type ClientTokens, type Permission } from "../access/access.ts";
+import { bearerToken, type ClientTokens } from "../access/access.ts";
+import { type Permission, Scope } from "../access/scope.ts";
 
 /**
  * Decides whether the page shows actions: only with `write` and `dev`. `tokenless`: the node has no client tokens, and
- * actions would put every visitor one click from a change.
+ * actions would put every visitor one click from a change. `scope`: the token may not read most of the page.
  */
-export type PageAccess = Permission | "dev" | "tokenless";
+export type PageAccess = Permission | "scope" | "dev" | "tokenless";
 
 export function pageAccess(
   tokens: ClientTokens | null,
@@ -12,5 +13,6 @@ export function pageAccess(
   isDev: boolean,
 ): PageAccess {
   if (tokens === null) return isDev ? "dev" : "tokenless";
-  return tokens.permissionOf(bearerToken(authorization) ?? "") ?? "read";
+  const permission = tokens.permissionOf(bearerToken(authorization) ?? "") ?? "read";
+  return permission instanceof Scope ? "scope" : permission;
 }

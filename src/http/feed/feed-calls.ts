@@ -13,6 +13,7 @@ import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { bearerToken } from "../access/access.ts";
 import { type ClientLimits, clientOf, requiresTokens } from "../access/client-address.ts";
+import type { RevocableCalls } from "../access/revocable-calls.ts";
 import { isStop, throwIfEnded } from "../stream-terminator.ts";
 import { FeedPacer } from "./feed-pacer.ts";
 import { checkChange, Feed, type FeedParts } from "./feed.ts";
@@ -48,13 +49,20 @@ export class FeedCalls {
     };
   }
 
-  watchFeed({ add }: WatchFeedRequest, context: HandlerContext): AsyncIterable<FeedResponse> {
+  /** `revocable`: null if the node requires no token. */
+  watchFeed(
+    request: WatchFeedRequest,
+    context: HandlerContext,
+    revocable: RevocableCalls | null = null,
+  ): AsyncIterable<FeedResponse> {
     const { signal, requestHeader } = context;
-    const change = { add, remove: [] };
+    const change = { add: request.add, remove: [] };
     checkChange(change);
     checkOpen(signal);
+    const scope = revocable?.beginStream(request, context, (later) => feed.restrictTo(later));
     const token = requiresTokens(this.limits) ? tokenOf(requestHeader) : null;
     const feed = new Feed(this.#parts, { client: clientOf(context, this.limits), token, signal });
+    feed.restrictTo(scope ?? null);
     feed.change(change);
     return feed.responses;
   }

@@ -4,6 +4,13 @@ import type { FeedResponse, NoticeSource } from "./response-queue.ts";
 
 /** Maximum refusals that wait for a client. A client that reads its feed has few, and these take under 1 MiB. */
 export const MAX_UNSENT_REFUSALS = 100_000;
+/** Maximum errors that wait for a client, and each name their item. Later items outside the scope share one error. */
+export const MAX_NAMED_REFUSALS = 256;
+
+const OUTSIDE_SCOPE = new HedgerowError(
+  "forbidden",
+  "the token's scope may not read this key, prefix or topic: use a name of that scope",
+);
 
 /** The responses about a feed itself: its id, and which items were started or refused. */
 export class FeedNotices implements NoticeSource {
@@ -28,6 +35,11 @@ export class FeedNotices implements NoticeSource {
   /** Items with the same object as their error share a response. */
   addRefused(id: number, error: HedgerowError): void {
     this.#refused.getOrInsert(error, []).push(id);
+  }
+
+  /** For an item outside the token's scope, which has an error of its own. */
+  addForbidden(id: number, error: HedgerowError): void {
+    this.addRefused(id, this.#refused.size < MAX_NAMED_REFUSALS ? error : OUTSIDE_SCOPE);
   }
 
   /** Throws `overloaded` if the client keeps adding items without reading their refusals. */

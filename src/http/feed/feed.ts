@@ -7,6 +7,8 @@ import type { FeedDirectory, ItemCounts, ListedFeed } from "../../node/feed-dire
 import type { Logger } from "../../observe/logger.ts";
 import { handlerError } from "../../rpc/errors.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { Scope } from "../access/scope.ts";
+import { itemRefusal } from "../access/scoped-methods.ts";
 import { PageBudget } from "../memory/page-budget.ts";
 import { isStop } from "../stream-terminator.ts";
 import { failureResponse, FeedNotices } from "./feed-notices.ts";
@@ -79,6 +81,8 @@ export class Feed implements ListedFeed, PacedWork {
   readonly #topics = new Map<string, TopicGroup>();
   readonly #toStart = new Set<ItemGroup>();
   readonly #toRelease: ItemGroup[] = [];
+  /** The names that the items may read; null: all. */
+  #scope: Scope | null = null;
   #lastId = 0;
   #emptyTimer: Timer | null = null;
 
@@ -124,6 +128,17 @@ export class Feed implements ListedFeed, PacedWork {
     return { items: this.#items.size, sharedWatches };
   }
 
+  /** Fails the items outside the scope, and refuses such items from now on. null: the token has no scope. */
+  restrictTo(scope: Scope | null): void {
+    this.#scope = scope;
+    if (scope === null) return;
+    for (const group of new Set(this.#items.values())) {
+      const refusal = group.refusalBy(scope);
+      if (refusal !== null) this.#fail(group, refusal);
+    }
+    this.parts.pacer.run(this);
+  }
+
   /** Throws `too_large` or `overloaded`, and then changes nothing. */
   change(change: Change): void {
     checkChange(change);
@@ -155,6 +170,11 @@ export class Feed implements ListedFeed, PacedWork {
     this.#lastId = id;
     if (request.case === undefined) {
       this.#notices.addRefused(id, UNKNOWN_ITEM);
+      return;
+    }
+    const forbidden = this.#scope && itemRefusal(this.#scope, request);
+    if (forbidden !== null) {
+      this.#notices.addForbidden(id, forbidden);
       return;
     }
     const refusal = this.parts.limits.enter(this.#client, this.#items.size);
@@ -233,6 +253,7 @@ export class Feed implements ListedFeed, PacedWork {
     const error = handlerError(thrown, "WatchFeed", this.parts.logger);
     const failed: ItemGroup = {
       ids: new Set(),
+      refusalBy: () => null,
       start: () => {},
       close: () => this.responses.delete(failed),
       release: () => {},

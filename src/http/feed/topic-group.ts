@@ -1,6 +1,8 @@
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import type { HedgerowError } from "../../errors.ts";
 import { queuedBytes, type TopicDelivery } from "../../topics/subscribers.ts";
 import type { Topics } from "../../topics/topics.ts";
+import type { Scope } from "../access/scope.ts";
 import type { ItemGroup } from "./item-group.ts";
 import type { FeedResponse, ResponseQueue } from "./response-queue.ts";
 
@@ -56,6 +58,10 @@ export class TopicGroup implements ItemGroup {
   dropConfirmation(id: number): void {
     this.#unconfirmed.delete(id);
     if (!this.#hasResponse) this.stream.queue.delete(this);
+  }
+
+  refusalBy(scope: Scope): HedgerowError | null {
+    return scope.nameRefusal("read", this.topic);
   }
 
   start(): void {

@@ -9,6 +9,7 @@ import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
 import { PAGE_METER } from "../../keys/watch/page-meter.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { NO_APPEND_ID } from "../../store/ports.ts";
+import type { Scope } from "../access/scope.ts";
 import { hasSameEntries, watchedToWire } from "../api/watched-entries.ts";
 import { PrefixResponses } from "../api/watches.ts";
 import { HEARTBEAT_MS, TIMED_HEARTBEAT_MS } from "./heartbeats.ts";
@@ -81,6 +82,8 @@ export abstract class WatchGroup<Element> implements ItemGroup {
     this.#watch = null;
   }
 
+  abstract refusalBy(scope: Scope): HedgerowError | null;
+
   abstract takeResponse(): FeedResponse;
 
   protected abstract openWatch(): AsyncIterator<Element>;
@@ -121,6 +124,10 @@ export class KeyGroup extends WatchGroup<LogEntry> {
     super(host, KEY_WATCH_BYTES + request.key.length);
   }
 
+  refusalBy(scope: Scope): HedgerowError | null {
+    return scope.nameRefusal("read", this.request.key);
+  }
+
   takeResponse(): FeedResponse {
     const [entry] = watchedToWire([this.element as LogEntry]);
     this.element = null;
@@ -158,6 +165,10 @@ export class PrefixGroup extends WatchGroup<WatchBatch> {
   ) {
     super(host, PREFIX_WATCH_BYTES + request.prefix.length + request.cursor.length);
     this.#responses = new PrefixResponses(request.cursor);
+  }
+
+  refusalBy(scope: Scope): HedgerowError | null {
+    return scope.prefixRefusal("read", this.request.prefix);
   }
 
   override start(): void {

@@ -17,6 +17,11 @@ export function describeStatePrefixes(prefixes: readonly string[]): string {
   return `the cluster has ${prefixes.map((prefix) => JSON.stringify(prefix)).join(", ") || "none"}`;
 }
 
+/** An error's message without the text of `describeStatePrefixes` and the parentheses around it. */
+export function withoutStatePrefixes(message: string): string {
+  return message.replaceAll(/ \(the cluster has "[^"\s]+"(?:, "[^"\s]+")*\)/g, "");
+}
+
 /** The problem of a cluster's state prefixes, with its fix; null if there is none. Repeated prefixes count once. */
 export function statePrefixesProblem(prefixes: readonly string[]): string | null {
   const unique = [...new Set(prefixes)];

@@ -40,9 +40,9 @@ export type GossipPace = "fast" | "lan" | "wan";
 export interface HttpOptions {
   /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs tokens or `open`. */
   readonly listen: string;
-  /** File of client tokens, one per line: `rw TOKEN` or `ro TOKEN`. Reloaded on change. Probes need no token. */
+  /** File of client tokens, one per line: `rw TOKEN`, `ro TOKEN` or `scope shop TOKEN rw:shop/*`. Reloaded on change. */
   readonly tokenFile?: string | undefined;
-  /** Client tokens in place of that file, for example from a variable: `rw TOKEN,ro TOKEN`. */
+  /** Client tokens in place of that file, for example from a variable: `rw TOKEN,ro TOKEN`. Probes need no token. */
   readonly tokens?: string | undefined;
   /** true: anyone who reaches the address may read and write, without a token. Default false. */
   readonly open?: boolean | undefined;

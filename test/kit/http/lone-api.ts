@@ -39,6 +39,7 @@ export function loneParts(clock: Clock): ClientParts {
     batchSizes: new BatchSizes(),
     clientMemory: memory,
     feeds: new FeedDirectory(lone),
+    followTokens() {},
     forwarder,
     holds: loneHolds(clock),
     waits: new ClientWaits({} as Peers, () => []),

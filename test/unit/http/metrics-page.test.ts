@@ -51,8 +51,11 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   await until("the schedule has metrics", async () => (await page(real)).includes('"report"'));
   const exposed = [...parseExposition(await page(real))];
   const flags = ["--attach", "--shards", "7", "--state-prefix", "games/", "--lease", "60s"];
-  const { url } = await serve(await testFolder(), flags);
-  const servedPage = async () => await (await fetch(`${url}/metrics`)).text();
+  const token = "0123456789abcdef";
+  const tokens = { HEDGEROW_CLIENT_TOKENS: `ro ${token},scope shop ${token}0 rw:shop/*` };
+  const { url } = await serve(await testFolder(), flags, undefined, tokens);
+  const headers = { authorization: `Bearer ${token}` };
+  const servedPage = async () => await (await fetch(`${url}/metrics`, { headers })).text();
   await until("the leader counts alarms", async () => (await servedPage()).includes('"games/"'));
   // A metric without samples shows no labels.
   const families = [...parseExposition(await servedPage()), ...exposed];

@@ -7,6 +7,7 @@ const NOTICE_MS = 8_000;
 const ACCESS_NOTES: Readonly<Record<PageAccess, string>> = {
   write: "Read and write",
   read: "Read only",
+  scope: "A token with a scope",
   tokenless: "Read only: actions need client tokens",
   dev: "",
 };
@@ -29,7 +30,7 @@ let notices = 0;
 export function showAccess(given: PageAccess): void {
   access = given;
   showText("permission", ACCESS_NOTES[given]);
-  byId("change-token").hidden = given !== "read" && given !== "write";
+  byId("change-token").hidden = given === "tokenless" || given === "dev";
 }
 
 /** Whether the page shows actions. The node checks each call itself. */

@@ -1,0 +1,186 @@
+import type { DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
+import { HedgerowError } from "../../errors.ts";
+import {
+  type DeleteRequest,
+  type FeedItem,
+  type Fence,
+  HedgerowService,
+  type SchedulesResponse,
+  type StatusResponse,
+  type StatusResponseSchema,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { withoutStatePrefixes } from "../../keys/state-prefixes/prefix-checks.ts";
+import { pathOf } from "../../rpc/server.ts";
+import type { Permission, Scope } from "./scope.ts";
+
+const { method: methods } = HedgerowService;
+type Methods = typeof methods;
+
+/** Returns `forbidden` unless the scope has the names in one field of a request. */
+type Check<Value, Request = unknown> = (
+  scope: Scope,
+  value: Value,
+  request: Request,
+) => HedgerowError | null;
+type FieldChecks<Request> = { [Field in keyof Request]?: Check<Request[Field], Request> };
+
+/** Prefix of the locks for clients' ephemeral keys. The rest of a name is random, and no scope can list these locks. */
+const EPHEMERAL_LOCKS = "hedgerow/ephemeral/client/";
+
+const reads: Check<string> = (scope, name) => scope.nameRefusal("read", name);
+const writes: Check<string> = (scope, name) => scope.nameRefusal("write", name);
+const readsPrefix: Check<string> = (scope, prefix) => scope.prefixRefusal("read", prefix);
+
+const holdsLock: Check<string> = (scope, name) =>
+  scope.mayWrite && name.startsWith(EPHEMERAL_LOCKS) ? null : lockRefusal(scope, "write", name);
+
+const fences: Check<Fence | undefined> = (scope, fence, request) =>
+  fence === undefined ? null : holdsLock(scope, fence.name, request);
+
+const REMOVAL: FieldChecks<Pick<DeleteRequest, "key" | "prefix" | "fence">> = {
+  key: (scope, key) => (key === "" ? null : scope.nameRefusal("write", key)),
+  prefix: (scope, prefix, { key }) =>
+    prefix === "" && key !== "" ? null : scope.prefixRefusal("write", prefix),
+  fence: fences,
+};
+
+/** The only methods that a token with a scope may call, each with a check for every field that has names. */
+export const SCOPED_METHODS: {
+  readonly [Name in keyof Methods]?: FieldChecks<MessageShape<Methods[Name]["input"]>>;
+} = {
+  get: { key: reads },
+  keys: { prefix: readsPrefix },
+  list: { prefix: readsPrefix },
+  watchLog: { key: reads },
+  watchPrefix: { prefix: readsPrefix },
+  put: { key: writes, fence: fences },
+  transact: {
+    conditions: each((scope, { key }) => scope.nameRefusal("read", key)), // a conflict shows the version
+    puts: each((scope, { key }) => scope.nameRefusal("write", key)),
+    deletes: each(writes),
+    fence: fences,
+  },
+  delete: { ...REMOVAL },
+  purge: { ...REMOVAL },
+  sendToOwner: { key: writes },
+  publish: { messages: each((scope, { topic }) => scope.nameRefusal("write", topic)) },
+  subscribe: { topic: reads },
+  acquireLock: { name: holdsLock },
+  releaseLock: { name: holdsLock },
+  acquireSemaphore: { name: writes },
+  releaseSemaphore: { name: writes },
+  cancelWait: {
+    waitId: (scope) => (scope.mayWrite ? null : closedError(scope, pathOf(methods.cancelWait))),
+  },
+  claims: {
+    name: (scope, name) =>
+      name
+        ? lockRefusal(scope, "read", name)
+        : scope.refusalError("list all locks and semaphores", "give the name of one"),
+  },
+  revokeLock: { name: (scope, name) => lockRefusal(scope, "write", name) },
+  revokePermit: { name: writes },
+  scheduleRuns: { name: reads },
+  runSchedule: { name: writes },
+  pauseSchedule: { name: writes },
+  resumeSchedule: { name: writes },
+  deleteSchedule: { name: writes },
+  acquireRun: { name: writes },
+  renewRun: { name: writes },
+  finishRun: { name: writes },
+  // `visibleResponse` reduces these.
+  status: {},
+  schedules: {},
+  // Each call or item is checked like its own method. Clients would take a refusal of the whole for a proxy's.
+  batchReads: {},
+  batchWrites: {},
+  batchClaims: {},
+  watchFeed: {},
+  changeFeed: {},
+};
+
+const SCOPED_PATHS: ReadonlySet<string> = new Set(
+  Object.keys(SCOPED_METHODS).map((name) => pathOf(methods[name as keyof Methods])),
+);
+const ITEM_METHODS = {
+  log: methods.watchLog,
+  prefix: methods.watchPrefix,
+  topic: methods.subscribe,
+};
+
+/** The request of a feed's item, if this node knows its kind. */
+export type ItemRequest = Exclude<FeedItem["request"], { case: undefined }>;
+
+/** Whether a token with a scope may call the path, if the request has the right names. */
+export function isScopedPath(path: string): boolean {
+  return SCOPED_PATHS.has(path);
+}
+
+/** `forbidden`, or null if the scope may make this call. */
+export function requestRefusal(
+  scope: Scope,
+  method: DescMethod,
+  request: unknown,
+): HedgerowError | null {
+  const checks = SCOPED_METHODS[method.localName as keyof Methods] as
+    Readonly<Record<string, Check<unknown>>> | undefined;
+  if (checks === undefined) return closedError(scope, pathOf(method));
+  for (const field in checks) {
+    const value = (request as Record<string, unknown>)[field];
+    const refusal = (checks[field] as Check<unknown>)(scope, value, request);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/** `forbidden`, or null if the scope may read this item of a feed. */
+export function itemRefusal(scope: Scope, request: ItemRequest): HedgerowError | null {
+  return requestRefusal(scope, ITEM_METHODS[request.case], request.value);
+}
+
+/** The error for a path that no scope may call. */
+export function closedError(scope: Scope, path: string): HedgerowError {
+  // Clients take a `forbidden` with the whole path of some methods for the response of an older node.
+  const call = path.replace(`/${HedgerowService.typeName}/`, "");
+  return scope.refusalError(`call ${call}`, "use a token that the node lists as rw or ro");
+}
+
+/** A unary response without the parts that belong to others. */
+export function visibleResponse(scope: Scope, method: DescMethod, response: unknown): unknown {
+  if (method === methods.status) return visibleStatus(response as StatusResponse);
+  if (method !== methods.schedules) return response;
+  const { schedules } = response as SchedulesResponse;
+  return { schedules: schedules.filter(({ name }) => scope.covers("read", name)) };
+}
+
+/** A handler's error without the names of others. The owner of a key without a handler lists all state prefixes. */
+export function visibleError(error: unknown): unknown {
+  if (!HedgerowError.is(error)) return error;
+  const message = withoutStatePrefixes(error.message);
+  return message === error.message ? error : new HedgerowError(error.code, message, error);
+}
+
+/** Keeps what clients need, and the problem that `/readyz` shows to anyone. */
+function visibleStatus(status: StatusResponse): MessageInitShape<typeof StatusResponseSchema> {
+  const { node, leader, isLeader, goLeader, members, logFormat, logTime, problem } = status;
+  // Clients take a node without settings for one of 0.1.0.
+  const settings = { lease: status.settings?.lease };
+  return { node, leader, isLeader, goLeader, members, logFormat, logTime, problem, settings };
+}
+
+/** The lock of a schedule counts as the schedule, since its job fences with that lock. */
+function lockRefusal(scope: Scope, needed: Permission, name: string): HedgerowError | null {
+  const isSchedule = name.startsWith(SCHEDULE_PREFIX);
+  return scope.nameRefusal(needed, isSchedule ? name.slice(SCHEDULE_PREFIX.length) : name);
+}
+
+function each<Item>(check: Check<Item>): Check<Item[]> {
+  return (scope, items, request) => {
+    for (const item of items) {
+      const refusal = check(scope, item, request);
+      if (refusal !== null) return refusal;
+    }
+    return null;
+  };
+}

@@ -1,0 +1,123 @@
+// What a token with a scope may do with each method and request field. It is written apart from the node's own table.
+import type { JsonObject } from "@bufbuild/protobuf";
+import type { HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+
+export type MethodName = keyof typeof HedgerowService.method;
+export type Need = "read" | "write" | "read prefix" | "write prefix";
+
+export interface OpenMethod {
+  /** The fields with names, by their path, and the right that each needs. */
+  readonly names: Readonly<Record<string, Need>>;
+  /** All other fields. None may select a key, topic, lock, semaphore or schedule. */
+  readonly others: string;
+  /** A request with this name in each such field. It does not wait. */
+  request(name: string): JsonObject;
+}
+
+const WRITE_OPTIONS = "id fence.token directWrite validUntil";
+
+function named(need: Need, others = "", more: JsonObject = {}): OpenMethod {
+  return { names: { name: need }, others, request: (name) => ({ name, ...more }) };
+}
+
+function byPrefix(others: string): OpenMethod {
+  return { names: { prefix: "read prefix" }, others, request: (prefix) => ({ prefix }) };
+}
+
+function withoutNames(others: string): OpenMethod {
+  return { names: {}, others, request: () => ({}) };
+}
+
+const REMOVAL: OpenMethod = {
+  names: { key: "write", prefix: "write prefix", "fence.name": "write" },
+  others: `ifVersion ${WRITE_OPTIONS}`,
+  request: (key) => ({ key, fence: { name: key, token: "1" } }),
+};
+
+const BATCH = withoutNames(
+  "calls.method calls.request calls.timeoutMs calls.traceparent calls.tracestate",
+);
+/** Each of these is the request of a method that is classified itself. */
+const ITEMS = "add.id add.log add.prefix add.topic";
+
+export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
+  get: { names: { key: "read" }, others: "limit pageToken", request: (key) => ({ key }) },
+  keys: byPrefix("limit pageToken"),
+  list: byPrefix("limit pageToken"),
+  watchPrefix: byPrefix("cursor heartbeats timed"),
+  watchLog: {
+    names: { key: "read" },
+    others: "fromId heartbeats",
+    request: (key) => ({ key, fromId: "" }),
+  },
+  put: {
+    names: { key: "write", "fence.name": "write" },
+    others: `value noAppend ifVersion ${WRITE_OPTIONS}`,
+    request: (key) => ({ key, fence: { name: key, token: "1" } }),
+  },
+  transact: {
+    names: {
+      "conditions.key": "read",
+      "puts.key": "write",
+      deletes: "write",
+      "fence.name": "write",
+    },
+    others: `conditions.version puts.value puts.ttl puts.ephemeral noAppend ${WRITE_OPTIONS}`,
+    request: (key) => ({
+      conditions: [{ key }],
+      puts: [{ key }],
+      deletes: [`${key}/old`],
+      fence: { name: key, token: "1" },
+    }),
+  },
+  delete: REMOVAL,
+  purge: REMOVAL,
+  sendToOwner: { names: { key: "write" }, others: "data callers", request: (key) => ({ key }) },
+  publish: {
+    names: { "messages.topic": "write" },
+    others: "messages.data publisher sequence",
+    request: (topic) => ({ messages: [{ topic }] }),
+  },
+  subscribe: { names: { topic: "read" }, others: "heartbeats", request: (topic) => ({ topic }) },
+  acquireLock: named("write", "leaseMs wait token waited label waitId", { wait: "0s" }),
+  releaseLock: named("write", "token", { token: "1" }),
+  acquireSemaphore: named("write", "limit owner wait hold waited waitId", {
+    limit: 9,
+    owner: "o",
+    wait: "0s",
+  }),
+  releaseSemaphore: named("write", "owner hold", { owner: "o" }),
+  // The id is random, and no call shows it.
+  cancelWait: { names: {}, others: "waitId", request: (waitId) => ({ waitId }) },
+  claims: named("read"),
+  revokeLock: named("write", "token"),
+  revokePermit: named("write", "owner", { owner: "o" }),
+  scheduleRuns: named("read"),
+  runSchedule: named("write"),
+  pauseSchedule: named("write"),
+  resumeSchedule: named("write"),
+  deleteSchedule: named("write"),
+  acquireRun: named(
+    "write",
+    "cron timeZone attempts retries timeout catchUp worker wait declared waitId",
+    { cron: "@yearly", wait: "0s" },
+  ),
+  renewRun: named("write", "token", { token: "1" }),
+  finishRun: named("write", "token outcome error", { token: "1", outcome: "ok" }),
+  status: withoutNames("askMembers askLogTime askReadiness askProcesses"),
+  schedules: withoutNames(""),
+  batchReads: BATCH,
+  batchWrites: BATCH,
+  batchClaims: BATCH,
+  watchFeed: withoutNames(ITEMS),
+  changeFeed: withoutNames(`feed remove ${ITEMS}`),
+};
+
+export const CLOSED_METHODS = `
+  send broadcast streamToLeader streamBroadcast openStream writeStream readStream awaitStreams closeStream
+  holdLock holdSemaphore keepHold watchMembers owner shards lookUpSharder stepDown
+  statePrefixes addStatePrefix removeStatePrefix alarmCounts alarms retryAlarms
+  spillWrite spillRead spillClose spillStats spillOpen spillFind spillAppend spillFetch spillFree
+  attach renewAttachment watchAttachment finishDeliveries detach`
+  .trim()
+  .split(/\s+/) as MethodName[];

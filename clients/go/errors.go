@@ -63,6 +63,7 @@ type Error struct {
 	// The problem and its fix.
 	Message string
 	// For ErrConflict: the key, and its newest version. The version is empty if the key is absent.
+	// For ErrForbidden, Key is the name that the token's scope lacks.
 	Key, Current string
 	// Minimum time before a repeated call can succeed, if known.
 	RetryDelay time.Duration
@@ -131,6 +132,9 @@ func (e *Error) needsCorrection() bool {
 	}
 	return false
 }
+
+// isOutsideScope reports whether the token's scope lacks the call's name. An operator can add it at any time.
+func (e *Error) isOutsideScope() bool { return e.Code == ErrForbidden && e.Key != "" }
 
 func newError(code Code, cause error, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...), cause: cause}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -217,6 +218,10 @@ func (p *publisher) send(calls []*publishCall) ([]*publishCall, *Error) {
 		if ctx.Err() != nil {
 			break
 		}
+		if others := p.endForbidden(calls, retries.last); len(others) < len(calls) {
+			calls = others
+			continue
+		}
 		if retries.last.isTransient() {
 			c.failOver(endpoint, retries.last)
 		}
@@ -225,6 +230,24 @@ func (p *publisher) send(calls []*publishCall) ([]*publishCall, *Error) {
 		}
 	}
 	return calls, closedError()
+}
+
+// endForbidden ends the calls whose topic is outside the token's scope, and returns the others.
+func (p *publisher) endForbidden(calls []*publishCall, failure *Error) (others []*publishCall) {
+	isRefused := func(call *publishCall) bool { return call.message.Topic == failure.Key }
+	if !failure.isOutsideScope() || !slices.ContainsFunc(calls, isRefused) {
+		return calls
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, call := range calls {
+		if isRefused(call) {
+			call.result <- failure
+		} else {
+			call.lastFailure, others = nil, append(others, call)
+		}
+	}
+	return others
 }
 
 // beginAttempt returns the calls that may still be sent, and the latest of their deadlines.

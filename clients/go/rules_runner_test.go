@@ -310,6 +310,8 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 	case "broadcast":
 		replies, err := client.Broadcast(ctx, []byte("hello"))
 		return len(replies), err
+	case "schedule":
+		go client.Schedule(s.ctx, c.Name, "@yearly", func(context.Context, hedgerow.Run) error { return nil }, hedgerow.TimeZone("UTC"))
 	case "runSchedule":
 		return nil, errOf(client.RunSchedule(ctx, c.Name))
 	case "pauseSchedule":

@@ -81,8 +81,8 @@ type schedule struct {
 // schedule ends. A panic in job fails the attempt, and is logged with its stack.
 //
 // Schedule blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
-// returns and logs an error if its first request is refused, for example for a wrong expression. With @every or L it
-// logs warnings and waits while a node has a release before 0.6.0.
+// returns and logs an error if its first request is refused, for example for a wrong expression. It logs warnings and
+// waits while its name is outside the token's scope, and with @every or L while a node has a release before 0.6.0.
 func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
 	s := &schedule{
 		client: c, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
@@ -147,7 +147,7 @@ func (s *schedule) run(ctx context.Context) error {
 				s.attempt(ctx, response, sentAt)
 			}
 		case hasEnded(ctx):
-		case previous == nil && !isOlderNode && asError(err).needsCorrection():
+		case previous == nil && !isOlderNode && asError(err).needsCorrection() && !asError(err).isOutsideScope():
 			return err
 		default:
 			if outage.admit(asError(err)) {

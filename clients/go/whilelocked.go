@@ -19,7 +19,8 @@ const yieldInterval = 5 * time.Minute
 // for the lock.
 //
 // WhileLocked blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
-// returns and logs an error if its arguments or token are refused before it has held the lock.
+// returns and logs an error if its arguments or token are refused before it has held the lock. It logs warnings and
+// waits while the name is outside the token's scope.
 func (c *Client) WhileLocked(ctx context.Context, name string, task func(context.Context, Held) error, options ...LockOption) error {
 	if task == nil {
 		return usageError("WhileLocked: task is nil: give a function")
@@ -43,7 +44,7 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 		case errors.Is(err, ErrClaimLost):
 			logger.Warn("a task has lost its lock: waiting for it again", "error", err)
 			failedAcquisitions = 0
-		case !t.hasHeld && asError(err).needsCorrection():
+		case !t.hasHeld && asError(err).needsCorrection() && !asError(err).isOutsideScope():
 			logger.Error("a task's lock was refused, and the task does not run", "error", err)
 			return err
 		default:

@@ -240,6 +240,8 @@ export type Call = { readonly timeoutMs?: number } &
     /** Returns the number of replies. */
     | { readonly call: "broadcast" }
     | { readonly call: "runSchedule" | "pauseSchedule"; readonly name: string }
+    /** Declares a yearly schedule in the background. */
+    | { readonly call: "schedule"; readonly name: string }
     /** Returns the token. The program then works under the lock, and notices "NAME is lost". */
     | { readonly call: "lock" | "tryLock"; readonly name: string; readonly leaseMs?: number }
     /** The same for a permit of a semaphore of 3. Returns the owner. */

@@ -18,6 +18,7 @@ import { PERMIT_TRIES } from "./cases/permit-tries.ts";
 import { PUBLISHING } from "./cases/publishing.ts";
 import { REJECTIONS } from "./cases/rejections.ts";
 import { RETRIES } from "./cases/retries.ts";
+import { SCOPES } from "./cases/scopes.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { SLOW_CONSUMERS } from "./cases/slow-consumers.ts";
 import { SPILL_READERS } from "./cases/spill-readers.ts";
@@ -66,6 +67,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   rejections: REJECTIONS,
   "observers of an attached process": OBSERVERS,
   tasks: TASKS,
+  scopes: SCOPES,
   "spill stores": SPILL_STORES,
   "spill writers": SPILL_WRITERS,
   "spill readers": SPILL_READERS,

@@ -47,6 +47,8 @@ interface PublishCall extends Expiring {
 interface SharedPublish {
   /** Its calls that have not ended, in their order. */
   readonly calls: Set<PublishCall>;
+  /** The messages of its last attempt, also of calls that have ended since. */
+  sent: readonly TopicMessage[];
   /** "in flight": a node may have it. An error: it pauses after an attempt that did nothing. */
   state: "unsent" | "in flight" | HedgerowError;
 }
@@ -109,7 +111,7 @@ export class TopicPublisher {
     const calls = this.#take();
     this.#current = null;
     if (calls.size === 0) return;
-    this.#current = { calls, state: "unsent" };
+    this.#current = { calls, sent: [], state: "unsent" };
     void this.#send(this.#current);
   }
 
@@ -140,12 +142,15 @@ export class TopicPublisher {
     const calls = [...request.calls];
     const deadline = Math.max(...calls.map((call) => call.deadline));
     const sender = this.#senderWith(calls[0]?.token?.authorization);
-    let failure: HedgerowError | null = null;
-    try {
-      await sender.publish(() => this.#beginAttempt(request), deadline);
-    } catch (error) {
-      failure = HedgerowError.from(error);
-    }
+    let failure: HedgerowError | null;
+    do {
+      try {
+        await sender.publish(() => this.#beginAttempt(request), deadline);
+        failure = null;
+      } catch (error) {
+        failure = HedgerowError.from(error);
+      }
+    } while (failure !== null && this.#endForbidden(request, failure));
     if (request.state === "in flight" && (failure === null || mayBeDone(failure))) this.#sequence++;
     for (const call of request.calls) this.#end(call, failure);
     this.#current = "collecting";
@@ -158,11 +163,23 @@ export class TopicPublisher {
     else sendNext();
   }
 
+  /** Ends the calls whose topic is outside the token's scope. Returns whether the others must be sent again. */
+  #endForbidden(request: SharedPublish, failure: HedgerowError): boolean {
+    if (failure.code !== "forbidden") return false;
+    if (!request.sent.some(({ topic }) => topic === failure.key)) return false;
+    for (const call of request.calls) {
+      if (call.message.topic === failure.key) this.#end(call, failure);
+    }
+    request.state = "unsent";
+    return request.calls.size > 0;
+  }
+
   #beginAttempt(request: SharedPublish): PublishRequest {
     if (request.calls.size === 0)
       throw new NotSent(new HedgerowError("canceled", "publish: no caller waits any more"));
     request.state = "in flight";
     const messages = Array.from(request.calls, ({ message }) => message);
+    request.sent = messages;
     const fields = { publisher: this.#id, sequence: this.#sequence };
     return { ...create(PublishRequestSchema, fields), messages };
   }

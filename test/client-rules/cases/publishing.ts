@@ -1,6 +1,7 @@
 // Publishing in src/client/DESIGN.md. retries.ts also has a lone message, among the calls that are never repeated.
 import type { Call, Case, RequestStep, Response, Step } from "../case.ts";
 import { DONE, MAYBE_DONE, unknownMethodErrors } from "./responses.ts";
+import { outsideScope } from "./scopes.ts";
 
 const MAX_MESSAGE_BYTES = 256 * 1_024;
 
@@ -131,6 +132,34 @@ const SEQUENCES: readonly Case[] = [
         { fails: "forbidden", of: "y" },
       ],
       [request(2, ["z"], DONE), ...succeed("z")],
+    ],
+  },
+  {
+    name: "a topic outside the token's scope fails only its own calls, and the others are sent again at once",
+    steps: [
+      [...IN_FLIGHT, ...[..."wxyz"].map((topic) => publish(topic))],
+      [{ ...publish("x"), as: "second x" }, ...FIRST_ENDS],
+      request(2, [..."wxyzx"], outsideScope("x")),
+      ["x", "second x"].map((of): Step => ({ fails: "forbidden", of, saying: '"x"' })),
+      [request(2, [..."wyz"], outsideScope("z")), { fails: "forbidden", of: "z", saying: '"z"' }],
+      [request(2, [..."wy"], DONE), ...succeed("w", "y")],
+      [publish("x"), request(3, ["x"], outsideScope("x")), { fails: "forbidden", afterMs: 0 }],
+      [publish("y"), request(3, ["y"], DONE), ...succeed("y")],
+    ],
+  },
+  {
+    name: "a topic outside the token's scope fails no other call, also after its own call was canceled",
+    steps: [
+      [...shared(), { cancel: "x" }, { fails: "canceled", of: "x" }],
+      { respondTo: "request", respond: outsideScope("x") },
+      [request(2, ["y"], DONE), ...succeed("y")],
+    ],
+  },
+  {
+    name: "a refusal that names no topic of its request fails each call",
+    steps: [
+      [...shared(), { respondTo: "request", respond: outsideScope("other") }],
+      ["x", "y"].map((of): Step => ({ fails: "forbidden", of })),
     ],
   },
   {

@@ -205,6 +205,8 @@ class Session:
             case "owned":
                 owned = cluster.owned(key)
                 return owned and owned.token
+            case "schedule":
+                await result_of(cluster.schedule(name, "@yearly", lambda _: None, time_zone="UTC"))
             case "runSchedule":
                 await result_of(cluster.run_schedule(name, timeout=timeout))
             case "pauseSchedule":

@@ -173,6 +173,8 @@ class Session {
         return Buffer.from(await cluster.sendToOwner(key, "hello", limits)).toString();
       case "broadcast":
         return (await cluster.broadcast("hello", limits)).length;
+      case "schedule":
+        return void cluster.schedule(name, "@yearly", () => {}, { timeZone: "UTC" });
       case "runSchedule":
       case "pauseSchedule":
         return void (await cluster[call](name, limits));

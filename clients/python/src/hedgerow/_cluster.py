@@ -489,7 +489,8 @@ class Cluster:
         The job must return when `run.lost` is set. `schedule` raises a node's refusal, for example of a wrong
         expression or token. In an outage it returns within a fifth of the client's timeout, and goes on declaring in
         the background. `cron` may be an interval such as `@every 30s`, and its day `L` is a month's last. With these
-        two the schedule logs warnings and waits while a node has a release before 0.6.0.
+        two the schedule logs warnings and waits while a node has a release before 0.6.0. It does the same while its
+        name is outside the token's scope.
 
         Example:
             cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")

@@ -92,7 +92,7 @@ class HedgerowError(Exception):
         self.current = current
         """For `conflict`: the key's newest version, or "" if the key is absent."""
         self.key = key
-        """For `conflict`: the key whose condition failed."""
+        """For `conflict`: the key whose condition failed. For `forbidden`: the name that the token's scope lacks."""
         self.retry_delay = retry_delay
         """Minimum seconds before a repeated call can succeed."""
 
@@ -260,7 +260,7 @@ class UnauthenticatedError(HedgerowError):
 
 
 class ForbiddenError(HedgerowError):
-    """`forbidden`: the token is read-only, or the node does not allow this host. Nothing was done."""
+    """`forbidden`: the token is read-only or its scope lacks the name, or the host is unknown. Nothing was done."""
 
 
 class InternalError(HedgerowError):

@@ -22,7 +22,7 @@ from ._runtime.signal import Signal, any_signal, interrupted_by
 from ._runtime.timers import Timer, wait_all
 from ._tasks import pause
 from ._transport.calls import Calls
-from ._transport.retry_rules import is_transient
+from ._transport.retry_rules import is_outside_scope, is_transient
 from ._transport.service import Service
 from ._types import Run
 
@@ -95,7 +95,8 @@ class Schedule:
                 await self._request_attempt(stopping)
             except HedgerowError as error:
                 older_node = _older_node_error(error)
-                if stopping.is_set() or not (is_transient(error) or older_node or self._settled.done()):
+                may_pass = is_transient(error) or is_outside_scope(error) or older_node is not None
+                if stopping.is_set() or not (may_pass or self._settled.done()):
                     raise
                 delay = self._delay_after(older_node or error, failures, responded_at)
                 failures += 1

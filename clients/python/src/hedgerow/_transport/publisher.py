@@ -17,7 +17,7 @@ from .._topics import check_message_size, topic_size_of
 from .._watches.stream_kinds import MESSAGE_OVERHEAD
 from .calls import Calls, has_time_for_retry
 from .queued_call import grace_of
-from .retry_rules import is_outcome_unknown, may_repeat
+from .retry_rules import is_outcome_unknown, is_outside_scope, may_repeat
 from .service import Service
 from .wire_errors import connection_error
 
@@ -51,6 +51,14 @@ class _Publication:
         if self.timer is not None:
             self.timer.cancel()
         self.timer = timer
+
+
+def _finish_forbidden(calls: list[_Publication], error: HedgerowError) -> list[_Publication]:
+    """Ends the calls whose topic is outside the token's scope. Returns the others, if they must be sent again."""
+    refused = [call for call in calls if is_outside_scope(error) and call.message.topic == error.key]
+    for call in refused:
+        call.finish(error)
+    return [call for call in calls if not call.outcome.done()] if refused else []
 
 
 class Publisher:
@@ -109,6 +117,9 @@ class Publisher:
         failures = 0
         while calls := self._take_calls():
             error = await self._send(calls)
+            while error is not None and (others := _finish_forbidden(calls, error)):
+                calls = others
+                error = await self._send(calls)
             if error is not None and may_repeat(error, "at_most_once"):
                 pause = self._calls.retry_delay(error, failures)
                 is_repeated = self._requeue(calls, error, pause)

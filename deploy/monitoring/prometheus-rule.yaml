@@ -60,6 +60,15 @@ spec:
             summary: "{{ $labels.instance }} has the same peer address as the leader."
             description: This node cannot join. Give each node its own --peer-addr that the others reach.
             runbook: docs/operate/runbook.md#nodes-do-not-reach-each-other
+        - alert: HedgerowTokensInvalid
+          expr: hedgerow_client_tokens_invalid == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} cannot use its token file, so removed tokens stay valid."
+            description: Correct the file. "hedgerow doctor" and the node's log name the line.
+            runbook: docs/operate/runbook.md#a-client-is-refused
         - alert: HedgerowLeaderChangesOften
           expr: sum by (namespace, job) (increase(hedgerow_lease_transitions_total{to="lost"}[1h])) > 3
           labels:

@@ -12,6 +12,7 @@ import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import type { ProcessLimits } from "../runtime/process-limits.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { NodeConfig } from "./config.ts";
+import type { TokenReport } from "./token-report.ts";
 
 /** Timeouts in milliseconds. A node checks its readiness before it responds to `examine`, which takes up to 2 s. */
 const EXAMINE_TIMEOUT_MS = 3_000;
@@ -31,6 +32,7 @@ export interface ClusterReporterOptions {
     readonly leader: string | null;
     /** Names of the program's handlers that run only on the leader. */
     readonly leaderHandlers: readonly string[];
+    readonly tokenReport: TokenReport;
     /** Rejects with the reason why this node is not ready. */
     ready(): Promise<void>;
   };
@@ -95,6 +97,8 @@ export class ClusterReporter {
       },
       wallMicros: runtime.clock.wallMicros(),
       role: { passive: config.passive ?? false, leaderHandlers: [...node.leaderHandlers] },
+      tokenProblem: node.tokenReport.problem ?? "",
+      scopes: node.tokenReport.scopeRefusals.size,
     };
   }
 

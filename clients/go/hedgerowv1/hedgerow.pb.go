@@ -239,7 +239,10 @@ type StatusResponse struct {
 	Attach *AttachReport `protobuf:"bytes,12,opt,name=attach,proto3,oneof" json:"attach,omitempty"`
 	// The handlers that only some processes of the cluster have, the worst first. Maximum 5. Members that do not respond
 	// or run a release before 0.7.0 are not compared. Empty without `ask_processes`, and on such nodes.
-	HandlerGaps   []*HandlerGap `protobuf:"bytes,13,rep,name=handler_gaps,json=handlerGaps,proto3" json:"handler_gaps,omitempty"`
+	HandlerGaps []*HandlerGap `protobuf:"bytes,13,rep,name=handler_gaps,json=handlerGaps,proto3" json:"handler_gaps,omitempty"`
+	// Name of the scope of the caller's token; absent if it has none. With a scope, the response has no `token`, `cluster`,
+	// `attach` and `handler_gaps`, and its `settings` have only the lease.
+	Scope         *string `protobuf:"bytes,14,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -363,6 +366,13 @@ func (x *StatusResponse) GetHandlerGaps() []*HandlerGap {
 		return x.HandlerGaps
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetScope() string {
+	if x != nil && x.Scope != nil {
+		return *x.Scope
+	}
+	return ""
 }
 
 // Handlers that some processes lack, although they have the same role as others that have them.
@@ -858,7 +868,12 @@ type NodeCondition struct {
 	// The node's wall clock, in microseconds since the epoch.
 	WallMicros float64 `protobuf:"fixed64,7,opt,name=wall_micros,json=wallMicros,proto3" json:"wall_micros,omitempty"`
 	// Absent on nodes of older releases.
-	Role          *NodeRole `protobuf:"bytes,8,opt,name=role,proto3" json:"role,omitempty"`
+	Role *NodeRole `protobuf:"bytes,8,opt,name=role,proto3" json:"role,omitempty"`
+	// Reason why the node's token file is invalid, so its previous tokens stay in use. Empty if it is valid, and on nodes
+	// before 0.8.0.
+	TokenProblem string `protobuf:"bytes,9,opt,name=token_problem,json=tokenProblem,proto3" json:"token_problem,omitempty"`
+	// Number of the scopes among the node's client tokens.
+	Scopes        uint32 `protobuf:"varint,10,opt,name=scopes,proto3" json:"scopes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -947,6 +962,20 @@ func (x *NodeCondition) GetRole() *NodeRole {
 		return x.Role
 	}
 	return nil
+}
+
+func (x *NodeCondition) GetTokenProblem() string {
+	if x != nil {
+		return x.TokenProblem
+	}
+	return ""
+}
+
+func (x *NodeCondition) GetScopes() uint32 {
+	if x != nil {
+		return x.Scopes
+	}
+	return 0
 }
 
 // The work that a node can do.
@@ -12872,7 +12901,8 @@ type ErrorDetail struct {
 	Current *string `protobuf:"bytes,6,opt,name=current,proto3,oneof" json:"current,omitempty"`
 	// For `data_lost` and `out_of_reach`: the affected records of the spill store.
 	Lost *LostRecords `protobuf:"bytes,7,opt,name=lost,proto3" json:"lost,omitempty"`
-	// For `conflict`, and if the database cannot write one key: that key. Empty for other errors.
+	// For `conflict`, and if the database cannot write one key: that key. For `forbidden`: the name that the token's
+	// scope lacks, such as a topic of Publish. Empty for other errors.
 	Key string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
 	// For `rejected`: the handler's code and text.
 	Rejection     *Rejection `protobuf:"bytes,9,opt,name=rejection,proto3" json:"rejection,omitempty"`
@@ -13042,7 +13072,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\rask_processes\x18\x04 \x01(\bH\x02R\faskProcesses\x88\x01\x01B\x0f\n" +
 	"\r_ask_log_timeB\x10\n" +
 	"\x0e_ask_readinessB\x10\n" +
-	"\x0e_ask_processes\"\xae\x04\n" +
+	"\x0e_ask_processes\"\xd3\x04\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -13058,10 +13088,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\alogTime\x12\x1d\n" +
 	"\aproblem\x18\v \x01(\tH\x00R\aproblem\x88\x01\x01\x126\n" +
 	"\x06attach\x18\f \x01(\v2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n" +
-	"\fhandler_gaps\x18\r \x03(\v2\x17.hedgerow.v1.HandlerGapR\vhandlerGapsB\n" +
+	"\fhandler_gaps\x18\r \x03(\v2\x17.hedgerow.v1.HandlerGapR\vhandlerGaps\x12\x19\n" +
+	"\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01B\n" +
 	"\n" +
 	"\b_problemB\t\n" +
-	"\a_attach\"b\n" +
+	"\a_attachB\b\n" +
+	"\x06_scope\"b\n" +
 	"\n" +
 	"HandlerGap\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n" +
@@ -13096,7 +13128,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n" +
 	"\n" +
 	"reached_by\x18\x04 \x03(\tR\treachedBy\x12$\n" +
-	"\x0eclock_ahead_ms\x18\x05 \x01(\x01R\fclockAheadMs\"\xf8\x02\n" +
+	"\x0eclock_ahead_ms\x18\x05 \x01(\x01R\fclockAheadMs\"\xb5\x03\n" +
 	"\rNodeCondition\x12\x18\n" +
 	"\arelease\x18\x01 \x01(\tR\arelease\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n" +
@@ -13106,7 +13138,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06limits\x18\x06 \x01(\v2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n" +
 	"\vwall_micros\x18\a \x01(\x01R\n" +
 	"wallMicros\x12)\n" +
-	"\x04role\x18\b \x01(\v2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n" +
+	"\x04role\x18\b \x01(\v2\x15.hedgerow.v1.NodeRoleR\x04role\x12#\n" +
+	"\rtoken_problem\x18\t \x01(\tR\ftokenProblem\x12\x16\n" +
+	"\x06scopes\x18\n" +
+	" \x01(\rR\x06scopes\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"M\n" +

@@ -30,6 +30,7 @@ export default command({
         leader,
         isLeader,
         token,
+        ...(status.scope !== undefined && { scope: status.scope }),
         ...(goLeader !== "" && { goLeader }),
         ...(problem !== "" && { problem }),
         logFormat,
@@ -44,7 +45,9 @@ export default command({
       table([
         ["node", node],
         ["leader", leader === "" ? "none known" : isLeader ? `${leader} (this node)` : leader],
-        ["token", token === "" ? "-" : token],
+        status.scope === undefined
+          ? ["token", token === "" ? "-" : token]
+          : ["scope", status.scope],
         ...(problem === "" ? [] : [["not ready", problem]]),
         ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
         ...(ownerless ? [["warning", ownerless.join(": ")]] : []),

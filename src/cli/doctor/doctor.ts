@@ -1,3 +1,4 @@
+import { HedgerowError } from "../../errors.ts";
 import type { NodeSettings, StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { passed, type Finding } from "../../observe/finding.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -24,6 +25,7 @@ import {
 } from "./network.ts";
 import { checkProcesses } from "./processes.ts";
 import { checkStore, type StoreTarget } from "./store.ts";
+import { checkTokens } from "./tokens.ts";
 import { stoppable } from "../exit.ts";
 import { JSON_FLAG, SERVE_FLAGS, SERVER_FLAGS, type ServeConfig } from "../flags.ts";
 import { checkListeners } from "../serve/listeners.ts";
@@ -69,6 +71,7 @@ export default command({
     await checkListeners(config);
     const node = new AskedNode(context, config);
     const running = await node.readStatus(node.isLocal ? ASK_TIMEOUT_MS : ASK_MEMBERS_TIMEOUT_MS);
+    if (running?.scope !== undefined) throw scopeError(running.scope);
     const answered = running && (await node.readStatus(ASK_MEMBERS_TIMEOUT_MS, WHOLE_CLUSTER));
     const members = running?.members.map(({ address }) => address) ?? [];
     const target = { ...storeOf(config, running?.settings), leaseMs: config.lease, members };
@@ -96,6 +99,7 @@ export default command({
         : [passed("server", `the node ${nodeNameOf(running)} responds`)]),
       ...node.checkResponse(),
       ...ofNodes,
+      ...checkTokens(answered?.cluster?.nodes ?? []),
       ...checkHandlerGaps(answered?.handlerGaps ?? [], ofNodes),
       ...checkProcesses(answered?.attach && withOneLeader(answered.attach, answered.leader)),
       ...(running === null
@@ -109,6 +113,11 @@ export default command({
     return findings.every(({ ok }) => ok) ? 0 : 1;
   }),
 });
+
+function scopeError(scope: string): HedgerowError {
+  const problem = `the scope ${scope} may not read the nodes' reports`;
+  return new HedgerowError("forbidden", `${problem}: use a token that the node lists as rw or ro`);
+}
 
 async function checkPorts(
   flags: Pick<ServeConfig, "httpAddr" | "grpcAddr" | "peerAddr">,

@@ -148,7 +148,7 @@ export function closedError(scope: Scope, path: string): HedgerowError {
 
 /** A unary response without the parts that belong to others. */
 export function visibleResponse(scope: Scope, method: DescMethod, response: unknown): unknown {
-  if (method === methods.status) return visibleStatus(response as StatusResponse);
+  if (method === methods.status) return visibleStatus(scope, response as StatusResponse);
   if (method !== methods.schedules) return response;
   const { schedules } = response as SchedulesResponse;
   return { schedules: schedules.filter(({ name }) => scope.covers("read", name)) };
@@ -162,11 +162,15 @@ export function visibleError(error: unknown): unknown {
 }
 
 /** Keeps what clients need, and the problem that `/readyz` shows to anyone. */
-function visibleStatus(status: StatusResponse): MessageInitShape<typeof StatusResponseSchema> {
+function visibleStatus(
+  scope: Scope,
+  status: StatusResponse,
+): MessageInitShape<typeof StatusResponseSchema> {
   const { node, leader, isLeader, goLeader, members, logFormat, logTime, problem } = status;
   // Clients take a node without settings for one of 0.1.0.
   const settings = { lease: status.settings?.lease };
-  return { node, leader, isLeader, goLeader, members, logFormat, logTime, problem, settings };
+  const kept = { node, leader, isLeader, goLeader, members, logFormat, logTime, problem };
+  return { ...kept, settings, scope: scope.name };
 }
 
 /** The lock of a schedule counts as the schedule, since its job fences with that lock. */

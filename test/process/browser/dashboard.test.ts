@@ -118,11 +118,11 @@ testInBrowser("while the node is not ready, the page shows the reason of /readyz
   await page.close();
 });
 
-/** Starts a node in this process, and opens its page with a token that may write. */
-async function openOwnNode() {
+/** Starts a node in this process, and opens its page with a token. By default that may write. */
+async function openOwnNode(lineOf = (token: string) => `rw ${token}`) {
   const folder = await temporaryFolder();
   const token = "0123456789abcdef";
-  await writeFile(`${folder}/tokens`, `rw ${token}\n`, { mode: 0o600 });
+  await writeFile(`${folder}/tokens`, `${lineOf(token)}\n`, { mode: 0o600 });
   const http = { listen: "127.0.0.1:0", tokenFile: `${folder}/tokens` };
   const store = `sqlite:${folder}/hedgerow.db`;
   const node = await start({ store, address: "127.0.0.1:0", lease: "60s", http });
@@ -132,6 +132,19 @@ async function openOwnNode() {
   await enterToken(page, token);
   return { node, page, open: (view: string) => page.goto(`${node.httpUrl}/#/${view}`) };
 }
+
+testInBrowser(
+  "with a token that has a scope, the page shows the members, and says what it lacks",
+  async () => {
+    const { node, page } = await openOwnNode((token) => `scope shop ${token} rw:shop/*`);
+    await page.locator("#problem", { hasText: "the scope shop sees only the leader" }).waitFor();
+    await page.locator("#leader", { hasText: node.address }).waitFor();
+    expect(await page.locator("#live.good").textContent()).toBe("live");
+    expect(await page.locator("#change-token").isVisible()).toBe(true);
+    expect(await page.locator("#keys-tab").isVisible()).toBe(false);
+    expect(await node.metrics()).toContain('hedgerow_scope_refusals_total{scope="shop"} 0\n');
+  },
+);
 
 testInBrowser("invisible characters in keys, values and locks are shown as escapes", async () => {
   const { node, page, open } = await openOwnNode();

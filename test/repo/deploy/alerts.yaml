@@ -314,6 +314,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="HedgerowLeaderUnreachable", instance="a"}', value: 1 }
           - { labels: '{alertname="HedgerowAddressShared", instance="c"}', value: 1 }
+  - name: a token file that stays invalid alerts, and one that is corrected within minutes does not
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x10" }
+      - { series: 'hedgerow_client_tokens_invalid{job="h", instance="a"}', values: "1x10" }
+      - { series: 'hedgerow_client_tokens_invalid{job="h", instance="b"}', values: "1x2 0x7" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="HedgerowTokensInvalid", instance="a"}', value: 1 }
   - name: a schedule alerts once it has been paused for a day
     interval: 2m
     input_series:

@@ -1,6 +1,9 @@
 import { expect, test } from "bun:test";
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { create } from "@bufbuild/protobuf";
+import { checkTokens } from "../../../src/cli/doctor/tokens.ts";
+import { NodeReportSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
@@ -76,6 +79,66 @@ test("a client with an rw token can write, one with an ro token can read, others
   expect(refused.stderr).toContain("asks for a token: give its --client-token-file");
   const checked = await cli(["doctor", ...address, "--client-token-file", tokens]);
   expect(checked.stdout).toContain("is served by the node");
+});
+
+test("commands work within a token's scope, and doctor reports a token file that has become invalid", async () => {
+  const folder = await testFolder();
+  const [tokens, shop] = [join(folder, "tokens"), join(folder, "shop")];
+  const line = "scope shop shop-0123456789abcdef rw:shop/*\n";
+  await writeSecret(tokens, `${line}rw ${RW}\n`);
+  await writeSecret(shop, line);
+  const { url } = await serve(folder, ["--client-token-file", tokens]);
+  const run = (words: string, file = shop) =>
+    cli(words.split(" "), { HEDGEROW_SERVER: url, HEDGEROW_TOKEN_FILE: file });
+  for (const words of [
+    "put shop/a value",
+    "get shop/a",
+    "keys shop/",
+    "publish shop/topic message",
+    "lock shop/lock -- true",
+    "locks --name shop/lock",
+    "schedules",
+    "members",
+    "leader",
+    "delete shop/a",
+  ])
+    expect([words, (await run(words)).code]).toEqual([words, 0]);
+  expect((await run("status")).stdout).toMatch(/^scope +shop$/m);
+  for (const [words, refused] of [
+    ["put other/a value", 'write "other/a"'],
+    ["keys", "read all names"],
+    ["locks", "list all locks"],
+    ["export --prefix shop/", "call StatePrefixes: use a token that the node lists as rw or ro"],
+    ["doctor", "read the nodes' reports"],
+  ] as const) {
+    const stderr = expect.stringContaining(`the scope shop may not ${refused}`);
+    expect(await run(words)).toMatchObject({ code: 1, stderr });
+  }
+  expect(await run("put other/a value", tokens)).toMatchObject({ code: 0 });
+
+  await writeSecret(tokens, `${line}rw ${RW}\nscope billing\n`);
+  const checked = await until("doctor fails", async () => {
+    const result = await run("doctor", tokens);
+    return result.stdout.includes("removed tokens") && result;
+  });
+  expect(checked).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(
+      /^FAIL +tokens +removed tokens stay valid at .* line 3: give scope/m,
+    ),
+  });
+});
+
+test("doctor warns of scopes only beside a member before 0.8.0", () => {
+  const findingsOf = (scopes: number, release: string) =>
+    checkTokens([
+      create(NodeReportSchema, { address: "a:1", condition: { release: "0.8.0", scopes } }),
+      create(NodeReportSchema, { address: "b:1", condition: { release } }),
+    ]);
+  expect([findingsOf(0, "0.7.0"), findingsOf(1, "0.8.0")]).toEqual([[], []]);
+  expect(findingsOf(1, "0.7.0")).toMatchObject([
+    { ok: true, says: expect.stringMatching(/^warning: b:1: a node before 0\.8\.0 /) },
+  ]);
 });
 
 test("with tokens in variables alone, the node checks them, and commands and doctor send them", async () => {

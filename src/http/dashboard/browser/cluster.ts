@@ -10,14 +10,15 @@ let last: Status | null = null;
 
 /** Shows leader and members, and adds events for changes since the previous status. */
 export function showStatus(status: Status): void {
-  const { leader = "", token = "0", members = [], settings } = status;
+  const { leader = "", token = "", members = [], settings } = status;
   show("node", addressLabel(status.node));
   showText("cluster", settings?.lockName ? `cluster ${settings.lockName},` : "");
   byId("leadership").hidden = settings !== undefined && settings.lease === undefined;
   show("leader", addressLabel(leader || "no leader is known"));
   const since = Number(token) / 1e3; // a token is the time of the take-over, in microseconds
-  showText("term", leader === "" ? "" : `for ${age(since)}, since ${clockTime(since)}`);
-  showText("fence", leader === "" ? "–" : token);
+  const hasTerm = leader !== "" && token !== ""; // a scope gets no token
+  showText("term", hasTerm ? `for ${age(since)}, since ${clockTime(since)}` : "");
+  showText("fence", hasTerm ? token : "–");
   const releases = new Set(members.map(({ release = "" }) => release));
   const mixed = releases.size > 1 ? ` · ${releases.size} releases` : "";
   showText("count", `${members.length} known to this node${mixed}`);
@@ -99,7 +100,7 @@ function past({ leader, token, members = [] }: Status) {
     at: Number(incarnation),
     text: `${address} started`,
   }));
-  if (leader) events.push({ at: Number(token) / 1e3, text: `${leader} leads` });
+  if (leader && token) events.push({ at: Number(token) / 1e3, text: `${leader} leads` });
   return events.toSorted((a, b) => a.at - b.at);
 }
 
@@ -116,6 +117,7 @@ function changes(before: Status, after: Status): string[] {
   for (const address of old.keys()) events.push(`${address} left`);
   const { leader = "", token } = after;
   if (leader === "" && before.leader) events.push("no leader is known");
-  else if (leader !== "" && token !== before.token) events.push(`${leader} leads`);
+  else if (leader !== "" && (token !== before.token || leader !== before.leader))
+    events.push(`${leader} leads`);
   return events;
 }

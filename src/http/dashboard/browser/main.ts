@@ -41,13 +41,16 @@ const statusPoller = new Poller(async () => {
     showAccess(await readAccess());
     showStatus(status);
     showLeadingProcess(status.leader ?? "");
-    ({ settings } = status);
+    // Without settings the page reads nothing else, and a scope may read little of it.
+    settings = status.scope ? undefined : status.settings;
     byId("locks-tab").hidden = settings?.lease === undefined;
     byId("keys-tab").hidden = byId("schedules-tab").hidden = !hasLog();
-    const measured = await metrics();
-    showRates(measured);
-    showFailedMessages(measured);
-    await showSpillStores();
+    if (!status.scope) {
+      const measured = await metrics();
+      showRates(measured);
+      showFailedMessages(measured);
+      await showSpillStores();
+    }
   } catch (error) {
     failure = reasonOf(error);
   }
@@ -60,11 +63,12 @@ const statusPoller = new Poller(async () => {
 
 /** Shows the state in the header, and above each view the problem that `/readyz` reports. */
 function showHealth(failure: string | null, status: Status | undefined): void {
-  const { problem = "", goLeader = "" } = status ?? {};
+  const { problem = "", goLeader = "", scope = "" } = status ?? {};
   showText("live", failure ?? (problem === "" ? "live" : "not ready"));
   byId("live").className = failure === null && problem === "" ? "state good" : "state bad";
   const goProblem = `the leader ${goLeader} is a node of Go's hedge or spindle: see docs/operate/from-hedge.md`;
-  const reason = problem || (goLeader === "" ? "" : goProblem);
+  const scopeProblem = `the scope ${scope} sees only the leader and the members here: for the rest, change to an rw or ro token`;
+  const reason = problem || (goLeader && goProblem) || (scope && scopeProblem);
   showText("problem", reason);
   byId("problem").hidden = reason === "";
 }

@@ -330,7 +330,9 @@ test("a scope sees only its own schedules, and a status without the store, the t
   expect(names.filter((name) => !name.startsWith("shop/"))).toEqual(["nightly"]);
   const asks = { askMembers: true, askLogTime: true, askReadiness: true, askProcesses: true };
   const status = toJson(StatusResponseSchema, await client.status(asks, by("shop"))) as JsonObject;
-  expect(Object.keys(status).join(" ")).toBe("node leader members settings logFormat logTime");
+  expect(Object.keys(status).join(" ")).toBe(
+    "node leader members settings logFormat logTime scope",
+  );
   expect(status.settings).toEqual({ lease: "60s" });
 });
 

@@ -54,6 +54,9 @@ class HedgerowService(Protocol):
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
     ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
     streams and attachments need `rw`.
+
+    A token with a scope may call only the methods of keys, topics, locks, semaphores and schedules, and Status and
+    SendToOwner. Any other name fails with `forbidden`: in a batch or feed only that call or item.
     """
     async def status(self, request: StatusRequest, ctx: RequestContext[StatusRequest, StatusResponse], /) -> StatusResponse:
         """
@@ -1609,6 +1612,9 @@ class HedgerowServiceClient(ConnectClient):
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
     ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
     streams and attachments need `rw`.
+
+    A token with a scope may call only the methods of keys, topics, locks, semaphores and schedules, and Status and
+    SendToOwner. Any other name fails with `forbidden`: in a batch or feed only that call or item.
     """
     async def status(
         self,
@@ -3566,6 +3572,9 @@ class HedgerowServiceSync(Protocol):
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
     ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
     streams and attachments need `rw`.
+
+    A token with a scope may call only the methods of keys, topics, locks, semaphores and schedules, and Status and
+    SendToOwner. Any other name fails with `forbidden`: in a batch or feed only that call or item.
     """
     def status(self, request: StatusRequest, ctx: RequestContext[StatusRequest, StatusResponse], /) -> StatusResponse:
         """
@@ -5119,6 +5128,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
     Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
     ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
     streams and attachments need `rw`.
+
+    A token with a scope may call only the methods of keys, topics, locks, semaphores and schedules, and Status and
+    SendToOwner. Any other name fails with `forbidden`: in a batch or feed only that call or item.
     """
     def status(
         self,

@@ -1,0 +1,22 @@
+import type { NodeReport } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { lacksScopes, OLDER_READERS_PROBLEM } from "../../node/older-token-readers.ts";
+import { failed, type Finding, passed } from "../../observe/finding.ts";
+
+/** Fails for a token file that a node cannot use, and warns of scopes beside an older member. */
+export function checkTokens(nodes: readonly NodeReport[]): Finding[] {
+  const invalid = nodes.filter(({ condition }) => Boolean(condition?.tokenProblem));
+  const byProblem = Map.groupBy(invalid, ({ condition }) => condition?.tokenProblem ?? "");
+  const findings = [...byProblem].map(([problem, group]) =>
+    failed("tokens", `removed tokens stay valid at ${firstOf(group)}`, problem),
+  );
+  const older = nodes.filter(({ condition, error }) =>
+    condition === undefined ? error === "not_supported" : lacksScopes(condition.release),
+  );
+  if (older.length === 0 || !nodes.some(({ condition }) => Boolean(condition?.scopes)))
+    return findings;
+  return [...findings, passed("tokens", `warning: ${firstOf(older)}: ${OLDER_READERS_PROBLEM}`)];
+}
+
+function firstOf([first, ...others]: readonly NodeReport[]): string {
+  return `${first?.address}${others.length === 0 ? "" : ` and ${others.length} more`}`;
+}

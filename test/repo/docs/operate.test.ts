@@ -44,6 +44,60 @@ test.skipIf(Bun.which("openssl") === null)(
   },
 );
 
+/** Starts a node with these tokens. Returns a function that tells whether a token may put, or else get, a key. */
+async function rightsAt(tokens: string) {
+  const node = await start({
+    ...STALL_PROOF,
+    store: `sqlite:${join(await temporaryFolder(), "hedgerow.db")}`,
+    address: "127.0.0.1:0",
+    logger: silentLogger,
+    http: { listen: "127.0.0.1:0", tokens },
+  });
+  const rightOf = async (token: string, key: string): Promise<string> => {
+    for (const [method, right] of Object.entries({ Put: "rw", Get: "ro" })) {
+      const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+      const url = `${node.httpUrl}/hedgerow.v1.HedgerowService/${method}`;
+      const { status } = await fetch(url, {
+        method: "POST",
+        headers,
+        body: JSON.stringify({ key }),
+      });
+      if (status === 200) return right;
+      expect(status).toBe(403);
+    }
+    return "-";
+  };
+  return async (token: string, ...keys: string[]) =>
+    (await Promise.all(keys.map((key) => rightOf(token, key)))).join(" ");
+}
+
+test("the scopes of operate/security.md give each service its own names", async () => {
+  const [shop, billing] = [crypto.randomUUID(), crypto.randomUUID()];
+  const examples = { SHOP_TOKEN: shop, BILLING_TOKEN: billing };
+  const rightsOf = await rightsAt(blockWith("docs/operate/security.md", "scope shop", examples));
+  const keys = ["shop/orders/1", "shop/cart", "flags/a", "nightly", "billing/1"];
+  expect(await rightsOf(shop, ...keys)).toBe("rw rw ro rw -");
+  expect(await rightsOf(billing, ...keys)).toBe("ro - - - rw");
+});
+
+test.skipIf(Bun.which("openssl") === null || Bun.which("kubectl") === null)(
+  "the Secret of two services in operate/deploy.md gives each its own names",
+  async () => {
+    const folder = await temporaryFolder();
+    const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "hedgerow-clients" } };
+    await Bun.write(join(folder, "secret.json"), JSON.stringify(secret));
+    const commands = blockWith("docs/operate/deploy.md", "scope shop", {
+      "secret hedgerow-clients": "--local -f secret.json -o json",
+    });
+    const variables = { rw: crypto.randomUUID(), ro: crypto.randomUUID() };
+    const { stringData } = JSON.parse(await runCommands(commands, folder, variables));
+    const rightsOf = await rightsAt(stringData.tokens);
+    const tokens = [stringData["shop-token"], stringData["billing-token"], variables.rw];
+    const rights = await Promise.all(tokens.map((each) => rightsOf(each, "shop/1", "billing/1")));
+    expect(rights).toEqual(["rw -", "ro rw", "rw rw"]);
+  },
+);
+
 test("the commands of operate/sqlite.md restore the values that a running node had at the backup", async () => {
   const folder = await temporaryFolder();
   const run = (text: string) =>

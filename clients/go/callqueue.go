@@ -16,6 +16,9 @@ const (
 	// A request is late after this time, and no longer counts as in flight. It is longer than a usual commit, and bounds
 	// the delay behind a slow request.
 	lateAfter = 20 * time.Millisecond
+	// Calls without a result from which a request counts as in flight for all of lateAfter. With fewer it is late sooner,
+	// in proportion: few calls gain little from a batch, and on a real network would wait a round trip for it.
+	fullLoadCalls = 40
 	// Time without batches after an address has refused one. An older node gets few useless requests, and its update is
 	// noticed soon.
 	refusalTime = time.Minute
@@ -26,12 +29,14 @@ type callQueue struct {
 	client   *Client
 	endpoint *endpoint
 	send     sendBatch
-	// Time after which a request no longer counts as in flight.
+	// Time after which a request no longer counts as in flight, under full load.
 	lateAfter time.Duration
 
 	mu    sync.Mutex
 	calls []*queuedCall
 	slots [maxInFlight]slot
+	// The calls of all requests that have not ended, also of late ones.
+	sentCalls int
 	// The slot of an acquisition that went alone, and may wait at the node. No call queues behind it. While the slot is
 	// taken, other such acquisitions go in batches, where they do not wait.
 	waiterSlot slot
@@ -42,19 +47,24 @@ type callQueue struct {
 }
 
 // slot counts one request as in flight. It is free when that request has ended or is late.
-type slot struct{ lateAt time.Time }
+type slot struct{ sentAt time.Time }
 
-func (s *slot) isFree(now time.Time) bool { return !now.Before(s.lateAt) }
+// freeAt returns the time at which a slot's request is late, unless more calls come. unsent calls wait for the slot.
+func (q *callQueue) freeAt(s *slot, unsent int) time.Time {
+	return s.sentAt.Add(q.lateAfter * time.Duration(min(q.sentCalls+unsent, fullLoadCalls)) / fullLoadCalls)
+}
 
-func (q *callQueue) take(s *slot, now time.Time) takenSlot {
-	s.lateAt = now.Add(q.lateAfter)
-	return takenSlot{s, s.lateAt}
+func (q *callQueue) take(s *slot, calls int, now time.Time) takenSlot {
+	s.sentAt = now
+	q.sentCalls += calls
+	return takenSlot{s, now, calls}
 }
 
 // takenSlot is one request's use of a slot. The zero value is that of a request that does not count as in flight.
 type takenSlot struct {
 	slot   *slot
-	lateAt time.Time
+	sentAt time.Time
+	calls  int
 }
 
 // queuedCall is one attempt that could not leave at once.
@@ -113,12 +123,12 @@ func (q *callQueue) tryAlone(mayWait bool) (takenSlot, bool) {
 func (q *callQueue) takeSlotAlone(mayWait bool, now time.Time) (takenSlot, bool) {
 	next := q.nextSlot()
 	switch {
-	case !next.isFree(now):
+	case now.Before(q.freeAt(next, 1)):
 		return takenSlot{}, false
 	case !mayWait:
-		return q.take(next, now), true
-	case q.waiterSlot.isFree(now):
-		return q.take(&q.waiterSlot, now), true
+		return q.take(next, 1, now), true
+	case now.Sub(q.waiterSlot.sentAt) >= q.lateAfter:
+		return q.take(&q.waiterSlot, 1, now), true
 	}
 	return takenSlot{}, false
 }
@@ -127,7 +137,7 @@ func (q *callQueue) takeSlotAlone(mayWait bool, now time.Time) (takenSlot, bool)
 func (q *callQueue) nextSlot() *slot {
 	next := &q.slots[0]
 	for i := range q.slots {
-		if q.slots[i].lateAt.Before(next.lateAt) {
+		if q.slots[i].sentAt.Before(next.sentAt) {
 			next = &q.slots[i]
 		}
 	}
@@ -141,10 +151,11 @@ func (q *callQueue) free(taken takenSlot) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if taken.slot.lateAt.Equal(taken.lateAt) { // else the request was late, and another has the slot
+	q.sentCalls -= taken.calls
+	if taken.slot.sentAt.Equal(taken.sentAt) { // else the request was late, and another has the slot
 		*taken.slot = slot{}
-		q.flush()
 	}
+	q.flush()
 }
 
 // stopBatches lets calls go alone for refusalTime.
@@ -225,15 +236,15 @@ func (q *callQueue) flush() {
 		return
 	}
 	now, next := time.Now(), q.nextSlot()
-	switch {
+	switch freeAt := q.freeAt(next, len(q.calls)); {
 	case now.Before(q.refusedUntil):
 		for _, call := range q.takeCalls() {
 			call.result <- callResult{sendAlone: true}
 		}
-	case next.isFree(now):
-		q.sendCalls(q.takeCalls(), next, now)
+	case now.Before(freeAt):
+		q.flushAfter(freeAt.Sub(now))
 	default:
-		q.flushAfter(next.lateAt.Sub(now))
+		q.sendCalls(q.takeCalls(), next, now)
 	}
 }
 
@@ -261,7 +272,8 @@ func (q *callQueue) sendCalls(calls []*queuedCall, free *slot, now time.Time) {
 	}
 	for len(calls) > 0 {
 		var next *batch
-		next, calls = newBatch(q, calls, q.take(free, now))
+		next, calls = newBatch(q, calls)
+		next.slot = q.take(free, len(next.calls), now)
 		go next.run()
 	}
 }

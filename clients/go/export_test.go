@@ -16,11 +16,11 @@ func (c *Client) eachQueue(visit func(*callQueue)) {
 	}
 }
 
-// TakeSlots makes calls queue as behind requests that become late after this time. With 0 the queues leave.
+// TakeSlots makes calls queue as behind requests that become late by this time. With 0 the queues leave.
 func (c *Client) TakeSlots(late time.Duration) {
 	c.eachQueue(func(q *callQueue) {
 		for i := range q.slots {
-			q.slots[i].lateAt = time.Now().Add(late)
+			q.slots[i].sentAt = time.Now().Add(late - q.lateAfter)
 		}
 		q.flush()
 	})

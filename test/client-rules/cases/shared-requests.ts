@@ -5,6 +5,7 @@ import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";
 import { DONE, found, NO_NODE_BEHIND_PROXY, REFUSALS, WRITTEN } from "./responses.ts";
 
 const get = (key: string): Call => ({ call: "get", key });
+const gets = (count: number): Call[] => Array.from({ length: count }, (_, i) => get(`key ${i}`));
 const put = (key: string): Call => ({ call: "put", key });
 /** A write that is never repeated after an unknown outcome. */
 const putOnce = (key: string): Call => ({ call: "put", key, noAppend: true });
@@ -53,12 +54,42 @@ const QUEUES: readonly Case[] = [
     ]),
   },
   {
-    name: "a request counts as in flight for 20 ms, and a queue of one leaves as its own method",
+    name: "with three calls a request counts as in flight for 1.5 ms, and a queue of one leaves as its own method",
     steps: [
       READS_IN_FLIGHT,
       get("x"),
-      { request: "Get", with: { key: "x" }, afterMs: 20, respond: found("v") },
+      { request: "Get", with: { key: "x" }, afterMs: 1.5, respond: found("v") },
       { returns: "v" },
+    ],
+  },
+  {
+    name: "calls that come 5 ms apart do not queue, although none has its result",
+    steps: [..."uvwxyz"].map((key): Step[] => [
+      get(key),
+      { request: "Get", with: { key }, afterMs: 0, respond: "nothing" },
+      { passMs: 5 },
+    ]),
+  },
+  {
+    name: "each queued call makes the requests count as in flight for 0.5 ms more",
+    steps: [READS_IN_FLIGHT, gets(18), { request: "BatchReads", afterMs: 10, respond: "nothing" }],
+  },
+  {
+    name: "a request counts as in flight for at most 20 ms, and the calls of a late one count until it ends",
+    steps: [
+      READS_IN_FLIGHT,
+      gets(50),
+      { request: "BatchReads", afterMs: 20, as: "late", respond: "nothing" },
+      { passMs: 100 },
+      [..."uv"].flatMap((key): Step[] => [
+        get(key),
+        { request: "Get", afterMs: 0, respond: "nothing" },
+      ]),
+      [get("w"), { request: "Get", afterMs: 20, respond: "nothing" }],
+      { respondTo: "late", respond: { results: gets(50).map(() => found("v")) } },
+      gets(50).map((_, i): Step => ({ returns: "v", of: `key ${i}` })),
+      [get("x"), { request: "Get", afterMs: 0, respond: "nothing" }],
+      [get("y"), { request: "Get", afterMs: 3.5, respond: "nothing" }],
     ],
   },
   {
@@ -401,6 +432,8 @@ function claims({
   returns,
 }: ClaimKind): Case[] {
   const name = "orders";
+  /** Names whose acquisitions stay in the queue for 6 ms. */
+  const queued = [..."0123456789"];
   /** The acquisition is the first call of a batch, which has no response yet. */
   const inBatch: Step[] = [
     ...CLAIMS_IN_FLIGHT,
@@ -427,14 +460,14 @@ function claims({
         { respondTo: "batch", respond: { results: [granted, { error: "taken" }] } },
         { returns, of: name },
         { fails: "taken", of: "other" },
-        { notices: "orders is lost", afterMs: 7_980 },
+        { notices: "orders is lost", afterMs: 7_998 },
       ],
     },
     {
       name: `after send_alone, the time in the queue and the batch counts toward the wait for a ${kind}`,
       steps: [
         inBatch,
-        { passMs: 480 },
+        { passMs: 498 },
         { respondTo: "batch", respond: { results: ["send alone", "nothing"], next: "nothing" } },
         {
           request: acquire,
@@ -500,14 +533,14 @@ function claims({
       name: `the renewal of a ${kind} never queues, and its release does`,
       steps: [
         [{ call: kind, name }, { request: acquire, with: wanted, respond: granted }, { returns }],
-        { passMs: 990 },
+        { passMs: 996 },
         CLAIMS_IN_FLIGHT,
-        { request: acquire, with: renewal, afterMs: 10, respond: granted },
+        queued.map((other): Step => ({ call: "tryLock", name: other })),
+        { request: acquire, with: renewal, afterMs: 4, respond: granted },
         { call: "release", name },
-        { call: "tryLock", name: "other" },
         {
           request: "BatchClaims",
-          with: { calls: [{ method: release, ...held }, {}] },
+          with: { calls: [...queued.map(() => ({})), { method: release, ...held }] },
           respond: "nothing",
         },
       ],

@@ -5,7 +5,7 @@ import type { DriverProcess } from "./driver-process.ts";
 import { expectFree, interrupt, isHeld, type Race, type Scene, WAIT_MS } from "./races.ts";
 
 /** Calls of a kind that fill a client's requests in flight, and a batch. */
-const CALLS = 8;
+const CALLS = 16;
 /** A slow machine may start the calls so far apart that each one travels alone. */
 const MAX_BURSTS = 30;
 

@@ -2,8 +2,8 @@ import { chance, pick } from "../../process/faults/random.ts";
 import type { Endpoint, Recorder } from "../../process/faults/recorder.ts";
 import { DEFECTS } from "../../process/faults/failure.ts";
 
-/** Calls of each kind in a burst. A client sends two alone, and the others in a batch. */
-const CALLS = 6;
+/** Calls of each kind in a burst. A client sends the first ones alone, and the others in a batch. */
+const CALLS = 12;
 /** Bursts after which all names change. That bounds each key's history, and leaves locks behind whose grant was lost. */
 const BURSTS_PER_GENERATION = 6;
 const KEYS = 4;

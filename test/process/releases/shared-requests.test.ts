@@ -19,7 +19,7 @@ const TIMEOUT_MS = 300_000;
 const PROGRAM = join(import.meta.dir, "../../../src/main.ts");
 const CALL_MS = 60_000;
 const TOKENS = { rw: "w".repeat(32), ro: "r".repeat(32) } as const;
-const CALLS = 8;
+const CALLS = 16;
 /** Calls that come while a response is on its way queue in the client. */
 const RESPONSE_DELAY_MS = 10;
 

@@ -11,6 +11,11 @@ const MAX_IN_FLIGHT = 2;
  * probably waits for a lock or hangs. This is the longest time for which it holds back other calls.
  */
 const LATE_MS = 20;
+/**
+ * Calls without a result from which a request counts as in flight for all of LATE_MS. With fewer it is late sooner, in
+ * proportion: few calls gain little from a batch, and on a real network would wait a round trip for it.
+ */
+const FULL_LOAD_CALLS = 40;
 /** Milliseconds after a batch in which its callers are expected to make their next calls. */
 const AFTER_BATCH_MS = 20;
 /** Maximum bytes of a call's request that may queue. A larger call gains little, and would delay its batch. */
@@ -25,7 +30,7 @@ const REFUSED_MS = 60_000;
 
 /** A request that counts as in flight. */
 interface Flight {
-  readonly lateAt: number;
+  readonly sentAt: number;
   /** Whether it is an acquisition that a node may keep waiting. */
   readonly mayWait: boolean;
 }
@@ -48,6 +53,8 @@ export class CallQueue {
   #queued: SharedAttempt[] = [];
   /** Oldest first. */
   #flights: Flight[] = [];
+  /** The calls of all requests that have not ended, also of late ones. */
+  #sentCalls = 0;
   /** Times at which the last batch of several calls ended, and at which the address last refused a batch. */
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
@@ -89,10 +96,10 @@ export class CallQueue {
     this.#enter(EMPTY);
     if (this.#queued.length === 0) return;
     const now = this.clock.now();
-    this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
-    const blocking = this.#flights.at(-MAX_IN_FLIGHT);
-    if (blocking !== undefined) {
-      const timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+    this.#flights = this.#flights.filter(({ sentAt }) => sentAt + LATE_MS > now);
+    const freeAt = this.#freeAt();
+    if (freeAt > now) {
+      const timer = this.clock.schedule(freeAt - now, () => this.#sendIfFree());
       this.#enter({ kind: "blocked", timer });
       return;
     }
@@ -102,14 +109,22 @@ export class CallQueue {
     else for (const batch of batchesOf(calls)) this.#send(batch, now);
   }
 
+  /** Returns the time at which the queue may leave, unless a request ends before or more calls come. */
+  #freeAt(): number {
+    const load = Math.min(1, (this.#sentCalls + this.#queued.length) / FULL_LOAD_CALLS);
+    return (this.#flights.at(-MAX_IN_FLIGHT)?.sentAt ?? Number.NEGATIVE_INFINITY) + load * LATE_MS;
+  }
+
   #send(calls: readonly SharedAttempt[], now: number): void {
     const first = calls[0] as SharedAttempt;
     const mayWait = first.options.acquisition?.mayWait === true;
     // Two waiting acquisitions would hold back all other calls. In a batch, an acquisition does not wait.
     const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
-    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
+    const flight = { sentAt: now, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
+    this.#sentCalls += calls.length;
     const onEnd = () => {
+      this.#sentCalls -= calls.length;
       if (calls.length > 1) this.#batchEndedAt = this.clock.now();
       this.#flights = this.#flights.filter((each) => each !== flight);
       this.#sendSoon();

@@ -106,7 +106,7 @@ test("a write that times out in the queue is never sent, and fails with overload
   const client = createClient({ addresses: proxy.url });
   await client.put({ key: key("first") });
   await Bun.sleep(1); // a new turn, in which no call waits for the event loop
-  const others = atOnce((i) => client.put({ key: key(i) }), 3);
+  const others = atOnce((i) => client.put({ key: key(i) }));
   const put = outcomeOf(client.put({ key: key("late") }, { timeoutMs: 300 }));
   await untilQueued();
   Bun.sleepSync(300);

@@ -22,6 +22,9 @@ LATE_AFTER = 0.02
 """Seconds after which a request no longer counts as in flight. Also the maximum time of a call in the queue.
 It is longer than a usual commit, and bounds the delay behind a slow request."""
 
+_FULL_LOAD_CALLS = 40
+"""Calls without a result from which a request counts as in flight for all of LATE_AFTER. With fewer it is late sooner,
+in proportion: few calls gain little from a batch, and on a real network would wait a round trip for it."""
 _MAX_IN_FLIGHT = 2
 """The node works on one request while the next travels. More would make the batches smaller."""
 _MAX_BATCH_CALLS = 256
@@ -46,8 +49,8 @@ class CallQueue:
         self._method = method
         self._loop = loop
         self._queued: dict[QueuedCall, bool] = {}
-        self._in_flight: dict[object, float] = {}
-        """Each request with the time at which it becomes late, oldest first."""
+        self._in_flight: dict[object, tuple[float, int]] = {}
+        """Each request that has not ended, with its start and its number of calls, oldest first."""
         self._lone_wait: object = None
         """The last request that the node may hold."""
         self._batches: set[BatchRequest] = set()
@@ -62,8 +65,8 @@ class CallQueue:
             return True
         return len(self._in_flight) >= _MAX_IN_FLIGHT and self._busy_seconds() > 0
 
-    def begin_request(self, request: object, may_wait: bool) -> None:
-        self._in_flight[request] = now() + LATE_AFTER
+    def begin_request(self, request: object, may_wait: bool, calls: int = 1) -> None:
+        self._in_flight[request] = (now(), calls)
         if may_wait:
             self._lone_wait = request
 
@@ -124,12 +127,18 @@ class CallQueue:
 
     def _has_lone_wait(self) -> bool:
         """Only one request in flight may wait at the node, since two would delay a release. The next is a batch."""
-        return self._unsupported_until <= now() < self._in_flight.get(self._lone_wait, -math.inf)
+        request = self._in_flight.get(self._lone_wait)
+        return request is not None and self._unsupported_until <= now() < request[0] + LATE_AFTER
 
     def _busy_seconds(self) -> float:
-        """Seconds until the next request may leave, if no request ends before."""
-        late_at, time = list(self._in_flight.values()), now()
-        return 0 if len(late_at) < _MAX_IN_FLIGHT or time < self._unsupported_until else late_at[-_MAX_IN_FLIGHT] - time
+        """Seconds until the next request may leave, unless a request ends before or more calls come."""
+        requests, time = list(self._in_flight.values()), now()
+        if len(requests) < _MAX_IN_FLIGHT or time < self._unsupported_until:
+            return 0
+        unsent = len(self._queued) or 1  # the call that asks `must_queue`
+        load = min(1, (unsent + sum(calls for _, calls in requests[-_FULL_LOAD_CALLS:])) / _FULL_LOAD_CALLS)
+        sent_at, _ = requests[-_MAX_IN_FLIGHT]
+        return sent_at + load * LATE_AFTER - time
 
     def _leave(self, call: QueuedCall) -> None:
         """Takes a call whose caller has gone out of the queue, or else out of its request."""
@@ -190,7 +199,7 @@ class CallQueue:
 
         batch = BatchRequest(self._service, self._method, calls, self._pause_batches)
         self._batches.add(batch)
-        self.begin_request(batch, False)
+        self.begin_request(batch, False, len(calls))
         batch.task.add_done_callback(end)
 
     def _abandon(self, call: QueuedCall) -> None:

@@ -172,6 +172,24 @@ test("a step-down ends an open stream with not_leader, and the next stream reach
   await runningStream(first.api, successor);
 });
 
+test("the messages that wait for a process count as bulk data, until the stream ends", async () => {
+  const { api, url } = await attachingNode([...WITHOUT_STORE, "--memory-limit", "512MiB"]);
+  const bulkBytes = async (): Promise<number> => {
+    const page = await (await fetch(`${url}/metrics`)).text();
+    return Number(/use="bulk"\} (\d+)/.exec(page)?.[1]);
+  };
+  const oldest = await RawProcess.attach(url, STREAM_LISTENER);
+  await RawProcess.attach(url, STREAM_LISTENER); // never calls for the stream
+  const { sender, handler } = await runningStream(api, oldest, TO_ALL);
+  for (const message of ["x".repeat(100_000), "last"]) {
+    await sender.write([message]);
+    expect(textsOf(await handler.read())).toEqual([message]);
+  }
+  expect(await bulkBytes()).toBeWithin(100_000, 101_000);
+  await sender.close();
+  await until("all bytes are released", async () => (await bulkBytes()) === 0);
+});
+
 test("a stopping node fails its senders' streams, and serves the calls of a process that still handles one", async () => {
   const folder = await testFolder();
   const other = await attachingNode([], folder);

@@ -39,6 +39,8 @@ type policy struct {
 	timeout time.Duration
 	// Time for which the node may hold an attempt that is retried like any other. A shorter silence is no fault.
 	longPoll time.Duration
+	// ErrOverloaded ends the call at once, since its caller repeats it.
+	endsAtOverload bool
 }
 
 // call makes a unary call at the current node, and repeats it at the next ones as far as the policy allows.

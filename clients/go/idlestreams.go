@@ -14,14 +14,12 @@ import (
 const (
 	// Maximum streams of one AwaitStreams. Each message to an idle stream makes the others' ids travel again.
 	maxGroupStreams = 100
-	// Maximum timeout of AwaitStreams. The streams' own reads get the rest of their time.
-	awaitStreamsTimeout = 5 * time.Second
-	// Time for which streams read by themselves after AwaitStreams has failed, as it does at an older node.
+	// Time for which streams read by themselves after AwaitStreams was refused, as it is at an older node.
 	idleFallbackTime = 10 * time.Second
 )
 
-// idleStreams lets the idle streams of a client share their long polls. The shared call carries no message, so a failure
-// loses nothing. Its zero value is empty.
+// idleStreams lets the idle streams of a client share their long polls. The shared call has the timeout and the retries
+// of a read. Its zero value is empty.
 type idleStreams struct {
 	mu            sync.Mutex
 	groups        []*idleGroup
@@ -40,21 +38,21 @@ type idleMember struct {
 	// Whether a call has named the stream.
 	isAwaited bool
 	// Gets the result of wait when the stream leaves.
-	left chan time.Duration
+	left chan *Error
 }
 
-// wait returns when the stream should read again: at once until a shared call names it. The result is the time that a
-// failed call has taken, which counts towards the read's timeout.
-func (i *idleStreams) wait(ctx context.Context, side *streamSide) time.Duration {
+// wait returns when the stream should read again: at once until a shared call names it. It fails if the node stays out of
+// reach.
+func (i *idleStreams) wait(ctx context.Context, side *streamSide) *Error {
 	member := i.join(side)
 	if member == nil {
-		return 0
+		return nil
 	}
 	select {
-	case spent := <-member.left:
-		return spent
+	case failure := <-member.left:
+		return failure
 	case <-ctx.Done():
-		return 0
+		return nil
 	}
 }
 
@@ -68,7 +66,7 @@ func (i *idleStreams) join(side *streamSide) *idleMember {
 		return nil
 	}
 	_, node, _ := strings.Cut(side.id, "@")
-	member := &idleMember{left: make(chan time.Duration, 1)}
+	member := &idleMember{left: make(chan *Error, 1)}
 	for _, group := range i.groups {
 		if group.node == node && len(group.members) < maxGroupStreams {
 			group.members[side.id] = member
@@ -78,26 +76,26 @@ func (i *idleStreams) join(side *streamSide) *idleMember {
 	ctx, cancel := context.WithCancel(context.Background())
 	group := &idleGroup{node: node, members: map[string]*idleMember{side.id: member}, cancel: cancel}
 	i.groups = append(i.groups, group)
-	p := side.pollPolicy(0)
-	p.timeout = min(p.timeout, awaitStreamsTimeout)
-	go i.poll(ctx, side.client, p, group, group.markAwaitedLocked())
+	go i.poll(ctx, side.client, side.pollPolicy(), group, group.markAwaitedLocked())
 	return member
 }
 
 // poll returns when the group is empty.
 func (i *idleStreams) poll(ctx context.Context, c *Client, p policy, group *idleGroup, ids []string) {
 	for len(ids) > 0 {
-		since := time.Now()
 		response, err := call(ctx, c, p, api.AwaitStreams, &pb.AwaitStreamsRequest{Streams: ids})
 		i.mu.Lock()
 		if err == nil {
 			for _, id := range response.Ready {
-				i.leaveLocked(group, id, 0)
+				i.leaveLocked(group, id, nil)
 			}
-		} else if ctx.Err() == nil { // each stream's own read finds out whether the failure concerns it
-			i.fallbackUntil = time.Now().Add(idleFallbackTime)
+		} else if ctx.Err() == nil {
+			failure := asError(err)     // a transient one has outlasted the retries
+			if !failure.isTransient() { // each stream's own read finds out whether the refusal concerns it
+				i.fallbackUntil, failure = time.Now().Add(idleFallbackTime), nil
+			}
 			for id := range group.members {
-				i.leaveLocked(group, id, time.Since(since))
+				i.leaveLocked(group, id, failure)
 			}
 		}
 		ids = group.markAwaitedLocked()
@@ -110,17 +108,17 @@ func (i *idleStreams) leave(id string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if group := i.groupOfLocked(id); group != nil {
-		i.leaveLocked(group, id, 0)
+		i.leaveLocked(group, id, nil)
 	}
 }
 
-func (i *idleStreams) leaveLocked(group *idleGroup, id string, spent time.Duration) {
+func (i *idleStreams) leaveLocked(group *idleGroup, id string, failure *Error) {
 	member := group.members[id]
 	if member == nil {
 		return
 	}
 	delete(group.members, id)
-	member.left <- spent
+	member.left <- failure
 	if len(group.members) == 0 {
 		i.groups = slices.DeleteFunc(i.groups, func(each *idleGroup) bool { return each == group })
 		group.cancel()

@@ -248,9 +248,7 @@ func (w *recordSender) sendLocked(isKeepAlive bool) {
 	w.keepAlive.Stop()
 	w.request = &appendRequest{isKeepAlive: isKeepAlive, done: make(chan struct{})}
 	go func() {
-		p := w.store.transferPolicy("Append")
-		p.allowedInClose = true
-		response, err := callSince070(w.ctx, w.store.client, p, api.SpillAppend, wire)
+		response, err := moveRecords(w.ctx, w.store, policy{what: "Append", allowedInClose: true}, api.SpillAppend, wire)
 		if err == nil && wire.Writer == 0 && response.Writer == 0 {
 			err = invalidResponseError("no number for a writer")
 		}

@@ -74,6 +74,9 @@ func (r *retrier) hedgeDelay(remaining time.Duration) (time.Duration, bool) {
 
 // awaitNextAttempt makes the pause after a failed attempt. It returns false at once if no attempt may follow.
 func (r *retrier) awaitNextAttempt(ctx context.Context) bool {
+	if r.policy.endsAtOverload && r.last.Code == ErrOverloaded {
+		return false
+	}
 	pause, remaining := r.client.retryDelay(r.attempt, r.last), time.Until(r.deadline)
 	if !r.isSafeToRepeat() || r.wasLastWait(remaining) || r.isTooLate(pause, remaining-r.margin) {
 		return false

@@ -167,12 +167,26 @@ func (s *SpillStore) prepareRead(ctx context.Context) error {
 	return nil
 }
 
-// transferPolicy is that of a call that appends or fetches records.
-func (s *SpillStore) transferPolicy(what string) policy {
-	if s.client.timeout == defaultTimeout {
-		return policy{what: what, timeout: spillTransferTimeout}
+// moveRecords makes a call that appends or fetches records. It waits for an overloaded node without a limit.
+func moveRecords[Request, Response any](
+	ctx context.Context, s *SpillStore, p policy,
+	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, error) {
+	p.timeout, p.endsAtOverload = s.client.timeout, true
+	if p.timeout == defaultTimeout {
+		p.timeout = spillTransferTimeout
 	}
-	return policy{what: what, timeout: s.client.timeout}
+	for refusals := 0; ; refusals++ {
+		response, err := callSince070(ctx, s.client, p, method, request)
+		if err == nil || asError(err).Code != ErrOverloaded || hasEnded(ctx) {
+			return response, err
+		}
+		// A refused call does not delay the store's expiry. The next one reports any lasting error.
+		_, _ = s.find(ctx)
+		pausing, stop := untilStopped(ctx, s.client.closed)
+		sleep(pausing, s.client.retryDelay(refusals, asError(err)))
+		stop()
+	}
 }
 
 func (s *SpillStore) closedError() *Error {

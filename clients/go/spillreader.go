@@ -126,7 +126,7 @@ func (r *spillReader) fetch(ctx context.Context) (SpillBatch, error) {
 	r.keepAlive.Stop()
 	defer r.keepAlive.Reset(r.store.keepAlive)
 	request := &pb.SpillFetchRequest{Handle: r.store.handle, From: uint64(r.next), To: r.to}
-	response, err := callSince070(ctx, r.store.client, r.store.transferPolicy("Records"), api.SpillFetch, request)
+	response, err := moveRecords(ctx, r.store, policy{what: "Records"}, api.SpillFetch, request)
 	if err != nil {
 		return SpillBatch{}, err
 	}

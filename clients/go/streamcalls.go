@@ -26,9 +26,8 @@ func (s *streamSide) carry() {
 	<-loops.close()
 }
 
-// pollPolicy has a timeout that is shorter by the time that a failed AwaitStreams has spent.
-func (s *streamSide) pollPolicy(spent time.Duration) policy {
-	timeout := max(s.client.timeout-spent, minAttemptTime) + streamPollTime
+func (s *streamSide) pollPolicy() policy {
+	timeout := s.client.timeout + streamPollTime
 	return policy{what: s.what, timeout: timeout, longPoll: streamPollTime, allowedInClose: true}
 }
 
@@ -69,7 +68,7 @@ func (s *streamSide) takeUnsent(batch *batchBuilder) (isLast, ok bool) {
 // write repeats a request until the node accepts it. It returns false if no further request may follow.
 func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) bool {
 	for {
-		response, err := callSince070(ctx, s.client, s.pollPolicy(0), api.WriteStream, request)
+		response, err := callSince070(ctx, s.client, s.pollPolicy(), api.WriteStream, request)
 		switch {
 		case err != nil:
 			s.end(s.brokenError(asError(err)))
@@ -93,15 +92,15 @@ func (s *streamSide) offer(ctx context.Context, batch *pb.ByteBatch) bool {
 		request.OfferedBytes = proto.Uint32(max(1, binary.LittleEndian.Uint32(offsets[offsetBytes:])))
 	}
 	for {
-		if response := s.read(ctx, request, 0); !response.GetFull() {
+		if response := s.read(ctx, request); !response.GetFull() {
 			return response != nil
 		}
 	}
 }
 
 // read returns nil if the call has failed for good, and then ends the stream.
-func (s *streamSide) read(ctx context.Context, request *pb.ReadStreamRequest, spent time.Duration) *pb.ReadStreamResponse {
-	response, err := callSince070(ctx, s.client, s.pollPolicy(spent), api.ReadStream, request)
+func (s *streamSide) read(ctx context.Context, request *pb.ReadStreamRequest) *pb.ReadStreamResponse {
+	response, err := callSince070(ctx, s.client, s.pollPolicy(), api.ReadStream, request)
 	if err != nil {
 		s.end(s.brokenError(asError(err)))
 		return nil
@@ -123,20 +122,21 @@ func (s *streamSide) refuse() {
 func (s *streamSide) keepReading(ctx context.Context) {
 	idle := &s.client.idleStreams
 	defer idle.leave(s.id)
-	var spent time.Duration
 	for sequence := uint64(1); s.awaitNextRead(ctx); sequence++ {
-		response := s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Sequence: sequence}, spent)
+		response := s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Sequence: sequence})
 		if response == nil || !s.accept(response) {
 			return
 		}
 		if response.Idle {
-			spent = idle.wait(ctx, s)
+			if failure := idle.wait(ctx, s); failure != nil {
+				s.end(s.brokenError(failure))
+				return
+			}
 			continue
 		}
-		spent = 0
 		idle.leave(s.id)
 		if response.WantsReceipt && s.isFull() {
-			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: proto.Uint64(sequence)}, 0)
+			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: proto.Uint64(sequence)})
 		}
 	}
 }
@@ -153,7 +153,7 @@ func (s *streamSide) awaitNextRead(ctx context.Context) bool {
 		if isFull, ok := s.awaitCapacity(); !ok || !isFull {
 			return ok
 		}
-		s.read(ctx, &pb.ReadStreamRequest{Stream: s.id}, 0)
+		s.read(ctx, &pb.ReadStreamRequest{Stream: s.id})
 	}
 }
 

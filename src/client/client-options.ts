@@ -58,6 +58,8 @@ export function checkClientOptions(options: ClientOptions) {
     timeoutMs,
     /** null: no limit before the timeout. */
     retries,
+    /** false: `overloaded` ends a call at once, and the next call goes to another node. */
+    retriesOverloaded: true as boolean,
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
     interceptors,

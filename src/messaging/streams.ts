@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { HedgerowError, type LeaderHint } from "../errors.ts";
 import { StreamOpeningSchema } from "../gen/hedgerow/v1/peer_pb.ts";
 import { callLeader, notLeaderError } from "../leader/call-leader.ts";
+import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { inCurrentTrace, traceWithin } from "../observe/trace-context.ts";
 import type { StreamPools } from "../concurrency/bulk-pool.ts";
 import type { ClientMemory } from "../concurrency/client-memory.ts";
@@ -94,10 +95,12 @@ export class Streams {
   /** Streams from other nodes to this one as the leader. */
   readonly #leaderStreams = new Set<ServedStream>();
   readonly #loopbacks = new Set<Link>();
+  readonly #warner: RateLimitedWarner;
 
   constructor(private readonly options: StreamsOptions) {
     const { onStream, onStreamBroadcast, runtime, logger, shutdown } = options;
     this.#openings = new CallLimiter(runtime.clock, shutdown);
+    this.#warner = new RateLimitedWarner(runtime.clock, logger);
     const { maxStreams: maxAbandoned } = options.limits ?? DEFAULT_STREAM_LIMITS;
     const shared = { runtime, logger, shutdown, maxAbandoned };
     const leader = new StreamHandlerRunner({
@@ -111,7 +114,7 @@ export class Streams {
       handler: onStreamBroadcast,
     });
     const pools = options.memory?.handlers;
-    const onLateMessage = () => warnOfLateMessage(logger, "the handler's stream");
+    const onLateMessage = () => warnOfLateMessage(this.#warner, "the handler's stream");
     this.streamRoutes = [
       serveStream(
         LEADER_STREAM,
@@ -276,7 +279,7 @@ export class Streams {
 
   /** A client learns of its stream's end by itself. */
   #onLateMessage(what: string, input: StreamInput): void {
-    if (!inputsOfClients.has(input)) warnOfLateMessage(this.options.logger, what);
+    if (!inputsOfClients.has(input)) warnOfLateMessage(this.#warner, what);
   }
 
   #poolsOf(input: StreamInput): StreamPools | undefined {

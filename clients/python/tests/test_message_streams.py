@@ -184,6 +184,21 @@ def test_an_item_that_a_queue_gives_to_an_ended_stream_logs_a_warning(
         until(lambda: "a message was dropped, since its source yielded it after the stream had ended" in caplog.text)
 
 
+def test_the_late_items_of_many_streams_log_one_warning(server: Node, caplog: pytest.LogCaptureFixture) -> None:
+    def levels() -> list[str]:
+        return sorted(each.levelname for each in caplog.records if "a message was dropped" in each.getMessage())
+
+    caplog.set_level("DEBUG", "hedgerow")
+    with leading(server.url, on_stream=lambda messages, _: [next(messages)]) as node:
+        for count in 1, 2:
+            queue = SimpleQueue[bytes]()
+            queue.put(b"first")
+            assert list(node.stream_to_leader(iter(queue.get, None))) == [b"first"]
+            queue.put(b"late")
+            until(lambda: len(levels()) == count)  # noqa: B023
+    assert levels() == ["DEBUG", "WARNING"]
+
+
 def test_a_timeout_ends_the_stream(server: Node) -> None:
     with leading(server.url, on_stream=upper) as node, raises("timeout"):
         list(node.stream_to_leader(endless(threading.Event()), timeout=0.2))

@@ -6,6 +6,7 @@ import type { StoreAccess } from "../../client/spill/store-access.ts";
 import { RECORDS_TIMEOUT_MS, type TransferCalls } from "../../client/transport/transfer-calls.ts";
 import type { SpillStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { silentLogger } from "../../observe/logger.ts";
+import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { DEFAULT_EXPIRY_MS } from "../../spill/limits.ts";
 import type { HedgerowClient } from "../client.ts";
 import type { CliContext } from "../context.ts";
@@ -28,7 +29,7 @@ export class StoreByHandle {
   ): Promise<StoreByHandle> {
     const calls: TransferCalls = {
       clock,
-      logger: silentLogger,
+      warner: new RateLimitedWarner(clock, silentLogger),
       shutdown: stop,
       call: (name, request, options) =>
         client[name](request as never, { timeoutMs: RECORDS_TIMEOUT_MS, ...options }) as never,

@@ -158,7 +158,15 @@ export function createRemoteParts(
     worker,
     processZone,
   });
-  const transfers = transferCallsOf(calls, timeoutMs, shutdown, logger);
+  const hasDefaultTimeout = timeoutMs === 10_000;
+  const transfers = transferCallsOf({
+    calls,
+    nodes: urls.length,
+    timeoutMs,
+    hasDefaultTimeout,
+    shutdown,
+    warner,
+  });
   const spillWriters = new OpenWriters(logger);
   return {
     runtime,

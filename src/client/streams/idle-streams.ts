@@ -1,9 +1,11 @@
+import { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
 import type { TransferCalls } from "../transport/transfer-calls.ts";
 
 /** Maximum streams of one `AwaitStreams`. Each message to an idle stream makes the others' ids travel again. */
 const MAX_GROUP_STREAMS = 100;
-/** Milliseconds for which streams read by themselves after `AwaitStreams` has failed, as it does at an older node. */
+/** Milliseconds for which streams read by themselves after `AwaitStreams` was refused, as it is at an older node. */
 const FALLBACK_MS = 10_000;
 
 const byClient = new WeakMap<TransferCalls, IdleStreams>();
@@ -20,10 +22,11 @@ interface Member {
   readonly group: Group;
   /** Whether a call has named the stream. */
   isAwaited: boolean;
-  readonly left: PromiseWithResolvers<number>;
+  /** Resolves with the failure of the shared call, or null. */
+  readonly left: PromiseWithResolvers<HedgerowError | null>;
 }
 
-/** Lets the idle streams of a client share their long polls. The shared call carries no message, so a failure loses nothing. */
+/** Lets the idle streams of a client share their long polls. The shared call has the timeout and the retries of a read. */
 export class IdleStreams {
   readonly #groups = new Set<Group>();
   readonly #members = new Map<string, Member>();
@@ -37,26 +40,24 @@ export class IdleStreams {
     return idle;
   }
 
-  /**
-   * Resolves when the stream should read again: at once until a shared call names it. The result is the milliseconds that
-   * a failed call has taken, which count towards the read's timeout.
-   */
-  async wait(id: string, signal: AbortSignal): Promise<number> {
-    if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil) return 0;
+  /** Resolves when the stream should read again: at once until a shared call names it. Throws if the node stays out of reach. */
+  async wait(id: string, signal: AbortSignal): Promise<void> {
+    if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil) return;
     const member = this.#members.get(id) ?? this.#join(id);
-    if (!member.isAwaited) return 0;
+    if (!member.isAwaited) return;
     const unfollow = onAbort(signal, () => this.leave(id));
-    return await member.left.promise.finally(unfollow);
+    const failure = await member.left.promise.finally(unfollow);
+    if (failure !== null) throw failure;
   }
 
   /** Called when a stream has got messages, or is over. */
-  leave(id: string, spentMs = 0): void {
+  leave(id: string, failure: HedgerowError | null = null): void {
     const member = this.#members.get(id);
     if (member === undefined) return;
     const { group, left } = member;
     this.#members.delete(id);
     group.members.delete(id);
-    left.resolve(spentMs);
+    left.resolve(failure);
     if (group.members.size > 0) return;
     this.#groups.delete(group);
     group.emptied.abort();
@@ -68,7 +69,7 @@ export class IdleStreams {
       (group) => group.node === node && group.members.size < MAX_GROUP_STREAMS,
     );
     const group = open ?? { node, members: new Map(), emptied: new AbortController() };
-    const member = { group, isAwaited: false, left: Promise.withResolvers<number>() };
+    const member = { group, isAwaited: false, left: Promise.withResolvers<HedgerowError | null>() };
     this.#groups.add(group);
     this.#members.set(id, member);
     group.members.set(id, member);
@@ -80,16 +81,17 @@ export class IdleStreams {
   async #poll({ members, emptied: { signal } }: Group): Promise<void> {
     const { clock } = this.calls;
     while (!signal.aborted) {
-      const since = clock.now();
       for (const member of members.values()) member.isAwaited = true;
       try {
         const streams = [...members.keys()];
         const { ready } = await this.calls.call("awaitStreams", { streams }, { signal });
         for (const id of ready) this.leave(id);
-      } catch {
-        // Each stream's own read finds out whether the failure concerns it.
-        if (!signal.aborted) this.#fallbackUntil = clock.now() + FALLBACK_MS;
-        for (const id of [...members.keys()]) this.leave(id, clock.now() - since);
+      } catch (thrown) {
+        // After a refusal, each stream's own read finds out whether it is concerned. Any other error has outlasted the retries.
+        const error = HedgerowError.from(thrown);
+        const isRefused = !mayRepeat(error, "read");
+        if (isRefused && !signal.aborted) this.#fallbackUntil = clock.now() + FALLBACK_MS;
+        for (const id of [...members.keys()]) this.leave(id, isRefused ? null : error);
       }
     }
   }

@@ -61,7 +61,7 @@ export class StreamSide {
       what: this.role === "sender" ? "message" : "reply",
       maxMessageBytes,
       batchBytes,
-      onLateMessage: () => warnOfLateMessage(this.calls.logger, this.what),
+      onLateMessage: () => warnOfLateMessage(this.calls.warner, this.what),
       onFailure,
       onBlockedChange: (isBlocked) => {
         this.#isSendBlocked = isBlocked;
@@ -122,14 +122,13 @@ export class StreamSide {
 
   async #readAll({ calls, id: stream, signal }: StreamAccess): Promise<void> {
     const idle = IdleStreams.of(calls);
-    let spentMs = 0;
     for (let sequence = 1n; !this.#unread.hasEnded;) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();
         if (isKeepAliveDue) await calls.call("readStream", { stream, sequence: 0n }, { signal });
         continue;
       }
-      const response = await calls.call("readStream", { stream, sequence }, { signal, spentMs });
+      const response = await calls.call("readStream", { stream, sequence }, { signal });
       if (!response.idle) idle.leave(stream);
       if (this.#unread.hasEnded) return;
       for (const part of response.parts) this.#unread.add(partOf(part));
@@ -137,7 +136,7 @@ export class StreamSide {
       if (response.end) this.#onEnd(response.failure);
       else if (response.wantsReceipt && this.#unread.isFull)
         await calls.call("readStream", { stream, received: sequence }, { signal });
-      spentMs = response.idle ? await idle.wait(stream, signal) : 0;
+      if (response.idle) await idle.wait(stream, signal);
       sequence++;
     }
   }

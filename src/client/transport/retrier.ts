@@ -12,7 +12,7 @@ import {
 import { MAX_STREAM_TIMEOUT_MS, STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import { backoffMs, type Random, type Runtime } from "../../runtime/runtime.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 import type { AttemptSender } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
@@ -115,13 +115,19 @@ export class Retrier {
         // `unavailable` means that the attempt never reached a node, however long it took.
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered) attempt = 0;
-        const pauseMs = this.#pauseMs(attempt, error);
+        const pauseMs = retryPauseMs(
+          this.runtime.random,
+          this.addresses.urls.length,
+          attempt,
+          error,
+        );
         const isLate = clock.now() + pauseMs >= (rules.retryUntil ?? Infinity);
         const isOver =
           isLate || !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
-        if (isOver || !mayRepeat(error, idempotency)) {
+        const isLeftToCaller = error.code === "overloaded" && !this.options.retriesOverloaded;
+        if (isOver || isLeftToCaller || !mayRepeat(error, idempotency)) {
           // The node may hang, or is about to stop. So the next call starts with another node.
-          if (error.code === "timeout" || error.code === "stopped")
+          if (error.code === "timeout" || error.code === "stopped" || isLeftToCaller)
             this.addresses.leave(url, error);
           if (hasEffect && isSent && operation.ended !== null)
             throw interruptedError(operation.what, error);
@@ -169,16 +175,6 @@ export class Retrier {
     return delayMs + MIN_RETRY_MS < remainingMs ? delayMs : null;
   }
 
-  /** The first retries go to other nodes at once. Pauses begin when all nodes have been tried. */
-  #pauseMs(attempt: number, { retryDelayMs = 0 }: HedgerowError): number {
-    const round = attempt - (this.addresses.urls.length - 1);
-    if (round < 0) return retryDelayMs;
-    return Math.max(
-      retryDelayMs,
-      backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest),
-    );
-  }
-
   /** Moves to the leader that the error names, if the client has its URL, else to the next node. */
   async #switchNode(url: string, error: HedgerowError, operation: Operation): Promise<void> {
     const { leader } = error;
@@ -210,6 +206,18 @@ export class Retrier {
     });
     await Promise.allSettled(requests); // a node that does not respond cannot be the wanted leader
   }
+}
+
+/** The first retries go to other nodes at once. Pauses begin when all nodes have been tried. */
+export function retryPauseMs(
+  random: Random,
+  nodes: number,
+  attempt: number,
+  { retryDelayMs = 0 }: HedgerowError,
+): number {
+  const round = attempt - (nodes - 1);
+  if (round < 0) return retryDelayMs;
+  return Math.max(retryDelayMs, backoffMs(random, round, PAUSE.first, PAUSE.longest));
 }
 
 /** The part of a call's remaining milliseconds after which its node counts as silent. */

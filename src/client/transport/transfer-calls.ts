@@ -2,41 +2,34 @@ import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Logger } from "../../observe/logger.ts";
+import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
+import { anySignal } from "../../runtime/abort.ts";
+import { sleep } from "../../runtime/operation.ts";
 import { rejectAfterTurn } from "../../runtime/reject-after-turn.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { UnknownMethod, withFix } from "./connection.ts";
+import { retryPauseMs } from "./retrier.ts";
 
-/** Default timeout of a client in milliseconds. */
-const DEFAULT_TIMEOUT_MS = 10_000;
-/** Replaces that default for a call with records, since a node waits 10 s for a silent host. Any other timeout holds. */
+/** Replaces the client's default timeout for a call with records, since a node waits 10 s for a silent host. */
 export const RECORDS_TIMEOUT_MS = 30_000;
 /** Maximum timeout of `CloseStream`, in milliseconds. No caller waits for it, and the node ends an unused stream by itself. */
 const CLOSE_STREAM_TIMEOUT_MS = 2_000;
-/** Maximum timeout of `AwaitStreams`, in milliseconds. The streams' own reads get the rest of their time. */
-const AWAIT_STREAMS_TIMEOUT_MS = 5_000;
-/** Milliseconds that a read has besides the node's wait, even if a failed `AwaitStreams` has used up its time. */
-const MIN_READ_TIMEOUT_MS = 1_000;
 
-function recordsTimeoutMs(clientMs: number): number {
-  return clientMs === DEFAULT_TIMEOUT_MS ? RECORDS_TIMEOUT_MS : clientMs;
-}
-
-/** The default timeout of each call, from the client's. */
+/** The default timeout of each call, from the client's, and whether the program has left that at its default. */
 const TIMEOUTS = {
   spillOpen: (ms) => ms,
   spillFind: (ms) => ms,
-  spillAppend: recordsTimeoutMs,
-  spillFetch: recordsTimeoutMs,
+  spillAppend: (ms, isDefault) => (isDefault ? RECORDS_TIMEOUT_MS : ms),
+  spillFetch: (ms, isDefault) => (isDefault ? RECORDS_TIMEOUT_MS : ms),
   spillFree: (ms) => ms,
   openStream: (ms) => ms,
   writeStream: (ms) => ms + STREAM_WAIT_MS,
   readStream: (ms) => ms + STREAM_WAIT_MS,
-  awaitStreams: (ms) => Math.min(ms + STREAM_WAIT_MS, AWAIT_STREAMS_TIMEOUT_MS),
+  awaitStreams: (ms) => ms + STREAM_WAIT_MS,
   closeStream: (ms) => Math.min(ms, CLOSE_STREAM_TIMEOUT_MS),
-} satisfies Record<string, (clientMs: number) => number>;
+} satisfies Record<string, (clientMs: number, isDefault: boolean) => number>;
 
 type Name = keyof typeof TIMEOUTS;
 type Methods = typeof HedgerowService.method;
@@ -44,40 +37,67 @@ type Methods = typeof HedgerowService.method;
 /** The calls of spill stores and streams, with their timeouts and retries. */
 export interface TransferCalls {
   readonly clock: Clock;
-  readonly logger: Logger;
+  readonly warner: RateLimitedWarner;
   /** Aborts when the client is closed, and ends all calls. */
   readonly shutdown: AbortSignal;
-  /** Fails with a HedgerowError. The timeout is shorter by `spentMs`. */
+  /** Fails with a HedgerowError. A call with records waits for an overloaded node without a limit. */
   call<N extends Name>(
     name: N,
     request: MessageInitShape<Methods[N]["input"]>,
-    options?: CallOptions & { readonly spentMs?: number },
+    options?: CallOptions,
   ): Promise<MessageShape<Methods[N]["output"]>>;
 }
 
-export function transferCallsOf(
-  calls: Calls,
-  clientTimeoutMs: number,
-  shutdown: AbortSignal,
-  logger: Logger,
-): TransferCalls {
-  const { clock } = calls.runtime;
+export interface TransferCallsOptions extends Pick<TransferCalls, "warner" | "shutdown"> {
+  readonly calls: Calls;
+  /** Number of the client's addresses. */
+  readonly nodes: number;
+  /** The client's timeout, and whether the program has left it at its default. */
+  readonly timeoutMs: number;
+  readonly hasDefaultTimeout: boolean;
+}
+
+export function transferCallsOf(options: TransferCallsOptions): TransferCalls {
+  const { calls, warner, shutdown, hasDefaultTimeout } = options;
+  const { clock, random } = calls.runtime;
+  const recordCalls = calls.with({ retriesOverloaded: false });
+
+  const callBy = async (by: Calls, name: Name, request: object, given?: CallOptions) => {
+    if (shutdown.aborted) return await rejectAfterTurn(clock, shutdown.reason);
+    const method = HedgerowService.method[name];
+    const timeoutMs = TIMEOUTS[name](options.timeoutMs, hasDefaultTimeout);
+    try {
+      return await by.unary(method as never, request as never, { timeoutMs, ...given });
+    } catch (error) {
+      const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
+      throw isUnknown ? olderNodeError(name, error) : withFix(error);
+    }
+  };
+
+  const moveRecords = async (name: Name, request: { handle?: string }, given?: CallOptions) => {
+    for (let refusals = 0; ; refusals++) {
+      try {
+        return await callBy(recordCalls, name, request, given);
+      } catch (error) {
+        if (!HedgerowError.is(error, "overloaded")) throw error;
+        // A refused call does not delay the store's expiry. The next one reports any lasting error.
+        await callBy(calls, "spillFind", { store: request.handle }, given).catch(() => {});
+        const { signal, leave } = anySignal(given?.signal ?? shutdown, shutdown);
+        const pauseMs = retryPauseMs(random, options.nodes, refusals, error);
+        await sleep(clock, pauseMs, signal).catch(() => {}); // the next call reports the end
+        leave();
+      }
+    }
+  };
+
   return {
     clock,
-    logger,
+    warner,
     shutdown,
-    async call(name, request, { spentMs = 0, ...options } = {}) {
-      if (shutdown.aborted) return await rejectAfterTurn(clock, shutdown.reason);
-      const method = HedgerowService.method[name];
-      const minMs = Math.min(clientTimeoutMs, MIN_READ_TIMEOUT_MS);
-      const timeoutMs = TIMEOUTS[name](Math.max(minMs, clientTimeoutMs - spentMs));
-      try {
-        return await calls.unary(method as never, request as never, { timeoutMs, ...options });
-      } catch (error) {
-        const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
-        throw isUnknown ? olderNodeError(name, error) : withFix(error);
-      }
-    },
+    call: (name, request, given) =>
+      (name === "spillAppend" || name === "spillFetch"
+        ? moveRecords(name, request as object, given)
+        : callBy(calls, name, request, given)) as never,
   };
 }
 

@@ -18,6 +18,13 @@ export function opened(fields: Fields = {}): Step[] {
   ];
 }
 
+/** The request that delays the store's expiry after `overloaded`. */
+export const KEPT_ALIVE: Step = {
+  request: "SpillFind",
+  with: { store: HANDLE },
+  respond: storeWith(),
+};
+
 export const STORED: Success = { message: { writer: "7" } };
 
 /** The program also opens a writer. Its first request has no records, and gets the number 7. */

@@ -5,6 +5,7 @@ import {
   appended,
   fetched,
   HANDLE,
+  KEPT_ALIVE,
   opened,
   records,
   storeWith,
@@ -33,6 +34,18 @@ function withOffsets(...offsets: number[]): Fields {
 }
 
 export const SPILL_READERS: readonly Case[] = [
+  {
+    name: "an iteration waits for an overloaded node, and the store stays alive",
+    steps: [
+      [
+        ...opened(),
+        ...cutBy({ error: "overloaded" }),
+        KEPT_ALIVE,
+        fetched(2, 5, records("c d e", 5)),
+      ],
+      [{ yields: "c" }, { yields: "d" }, { yields: "e" }, { returns: null }],
+    ],
+  },
   {
     name: "an iteration reads from its start to the end that the first response names",
     steps: [

@@ -1,6 +1,6 @@
 // The writer of a spill store: its batches, its failures and its keep-alives.
 import type { Case, Step } from "../case.ts";
-import { append, appended, STORED, writing } from "./spill-node.ts";
+import { append, appended, KEPT_ALIVE, STORED, writing } from "./spill-node.ts";
 
 const FLUSH = { call: "flush" } as const;
 const RETURNS = { returns: null } as const;
@@ -93,6 +93,20 @@ export const SPILL_WRITERS: readonly Case[] = [
       [append("b"), FLUSH, appended(0, "a"), appended(1, "b"), RETURNS],
     ],
   })),
+  {
+    name: "a batch waits for an overloaded node beyond the timeout, and the store stays alive",
+    client: { timeoutMs: 2_000 },
+    steps: [
+      [...writing(), append("a"), FLUSH],
+      ...[1, 2, 3].map((): Step[] => [
+        { ...appended(0, "a", "nothing"), as: "batch" },
+        { passMs: 900 },
+        { respondTo: "batch", respond: { error: "overloaded" } },
+        KEPT_ALIVE,
+      ]),
+      [appended(0, "a"), RETURNS],
+    ],
+  },
   {
     name: "close gives a batch that has failed in the background a last attempt",
     steps: [

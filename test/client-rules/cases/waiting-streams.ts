@@ -46,11 +46,22 @@ export const WAITING_STREAMS: readonly Case[] = [
     ],
   },
   {
+    name: "a slow AwaitStreams is hedged like a read, and no stream reads by itself meanwhile",
+    steps: [
+      [...sending(IDLE), read(1, NO_MESSAGE), awaits()],
+      {
+        ...awaits({ message: { ready: ["s"] } }),
+        as: "hedge",
+        afterMs: { min: 5_500, max: 6_500 },
+      },
+      [{ aborts: "await" }, read(2), ...ENDS],
+    ],
+  },
+  {
     name: "if the node of an idle stream is silent, the stream fails as soon as with a read of its own",
     steps: [
       [...sending(IDLE), read(1, NO_MESSAGE), awaits()],
       { whenever: "AwaitStreams", respond: "nothing" },
-      { whenever: "ReadStream", respond: "nothing" },
       [{ fails: "outcome_unknown", afterMs: { min: 10_000, max: 12_500 } }, CLOSE],
     ],
   },

@@ -2,6 +2,7 @@ import { create, type MessageInitShape, type MessageShape } from "@bufbuild/prot
 import type { TransferCalls } from "../../../src/client/transport/transfer-calls.ts";
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { RateLimitedWarner } from "../../../src/observe/rate-limited-warner.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
 import { BatchBuilder, BatchItems, type WireBatch } from "../../../src/rpc/byte-batch.ts";
 import { onAbort } from "../../../src/runtime/abort.ts";
@@ -23,6 +24,7 @@ export interface ScriptedCall<N extends Name> {
 export class ScriptedTransfers implements TransferCalls {
   readonly clock = new ManualClock();
   readonly logger = new RecordingLogger();
+  readonly warner = new RateLimitedWarner(this.clock, this.logger);
   readonly shutdown = new AbortController().signal;
   readonly #calls: { readonly name: Name; readonly call: unknown }[] = [];
 

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { PassThrough } from "node:stream";
 import type { StreamInput, StreamOptions } from "../../../../src/api/messages.ts";
 import { ClientStreams } from "../../../../src/client/streams/client-streams.ts";
@@ -21,6 +21,23 @@ async function openStream(input: StreamInput, options?: StreamOptions) {
   await calls.last("openStream").respond(OPENED);
   return { calls, streams, replies };
 }
+
+test("the late messages of many streams cause one warning", async () => {
+  const { calls, streams } = scriptedStreams();
+  const warn = spyOn(calls.logger, "warn");
+  const late = Promise.withResolvers<string>();
+  async function* input() {
+    yield await late.promise;
+  }
+  for (let i = 0; i < 3; i++) {
+    const replies = streams.toLeader(input());
+    await calls.last("openStream").respond(OPENED);
+    await replies.return?.();
+  }
+  await settled(late.resolve("late"));
+  const dropped = calls.logger.lines.filter((line) => line.includes("a message was dropped"));
+  expect([dropped.length, warn.mock.calls.length]).toEqual([3, 1]);
+});
 
 test("a message that the input yields after the stream has failed is reported", async () => {
   const late = Promise.withResolvers<string>();

@@ -1,8 +1,11 @@
 """One side of a stream, a sender's or a handler's. WriteStream and ReadStream carry it."""
 
 import itertools
+import logging
+import math
 from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, Generator, Iterable, Iterator
 from typing import Generic
+from weakref import WeakKeyDictionary
 
 from .._arguments import bytes_of
 from .._batches.byte_batch import BatchBuffer, items_of, offsets_of
@@ -10,15 +13,15 @@ from .._batches.inbox import Inbox, Item
 from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._log import logger
+from .._log import WARNING_INTERVAL, logger
 from .._runtime.clock import now
 from .._runtime.loop_thread import LoopThread
 from .._runtime.time_slice import TimeSlice
 from .._runtime.wakeup import Wakeup
-from .._transport.calls import MAX_DURATION, Calls
+from .._transport.calls import Calls
 from .._transport.connection import Method
 from .._transport.service import Request, Response, Service
-from .idle_streams import NODE_WAIT, idle_streams_of
+from .idle_streams import NODE_WAIT, idle_streams_of, poll_timeout_of
 
 Messages = Iterable[bytes | str]
 AsyncMessages = AsyncIterable[bytes | str] | Messages
@@ -27,8 +30,6 @@ _MAX_UNREAD_REPLIES, _MAX_UNREAD_MESSAGES = 16 * 1024 * 1024, 1024 * 1024
 """Bytes at which a sender and a handler stop reading. A sender may send everything before it reads."""
 _PART_BYTES = 64
 """The memory of a part besides its batch."""
-_MIN_READ_TIMEOUT = 1
-"""Seconds that a read has besides the node's wait, even if a failed AwaitStreams has used up its time."""
 _KEEP_ALIVE_INTERVAL = 2
 """Seconds between the calls of a sender that does not read. A node ends a stream after 10 s without a call."""
 _FIRST_READ_TIMEOUT, _NEXT_READ_TIMEOUT = 2, 30
@@ -37,6 +38,9 @@ _STALL_POLL = 0.25
 """Seconds between two checks whether the program reads. Taking an item notifies no task."""
 _KEPT_CODES = ("not_supported", "unauthenticated", "forbidden", "too_large", "invalid_argument")
 """Errors of a call whose cause the program must correct. Any other code could say that nothing was done."""
+
+_warned_at = WeakKeyDictionary[Calls, float]()
+"""The time of each client's last warning of a late message."""
 
 
 def messages_of(part: pb.StreamPart) -> Iterator[bytes]:
@@ -102,7 +106,10 @@ class Channel(Generic[Item]):
     def _warn_of_late_message(self) -> None:
         """Reports a message that the stream had asked for before it ended. No iterator can take that request back."""
         problem = "a message was dropped, since its source yielded it after the stream had ended"
-        logger.warning("%s: give each stream a source of its own, such as a list", problem)
+        fix = "if streams share a source, such as a queue, give each a list of its own"
+        if is_due := now() >= _warned_at.get(self._calls, -math.inf) + WARNING_INTERVAL:
+            _warned_at[self._calls] = now()
+        logger.log(logging.WARNING if is_due else logging.DEBUG, "%s: %s", problem, fix)
 
     async def send_all(self, messages: AsyncMessages) -> bool:
         """The same for a task."""
@@ -173,27 +180,28 @@ class Channel(Generic[Item]):
 
     async def read(self) -> None:
         """Fills the inbox until the other side has ended. Raises the stream's failure."""
-        idle, spent = idle_streams_of(self._calls), 0.0
+        idle = idle_streams_of(self._calls)
         try:
             for sequence in itertools.count(1):
-                response = await self._read_response(sequence, spent)
+                response = await self._read_response(sequence)
                 if response.end:
                     return
                 if not response.idle:
                     idle.leave(self._id)
                 if response.wants_receipt and self._is_inbox_full:
                     await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id, received=sequence))
-                spent = await idle.wait(self._calls, self._id) if response.idle else 0
+                if response.idle and (failure := await idle.wait(self._calls, self._id)):
+                    raise _stream_error(failure)
         finally:
             idle.leave(self._id)
 
-    async def _read_response(self, sequence: int, spent: float) -> pb.ReadStreamResponse:
+    async def _read_response(self, sequence: int) -> pb.ReadStreamResponse:
         """Waits while the inbox is full, and then adds the messages of the next response."""
         inbox, interval = self.inbox, _KEEP_ALIVE_INTERVAL if self._is_sender else None
         while not await inbox.changed.until(lambda: not self._is_inbox_full, interval):
             await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id))
         request = pb.ReadStreamRequest(stream=self._id, sequence=sequence)
-        response = await self._call(Service.read_stream, request, spent)
+        response = await self._call(Service.read_stream, request)
         for part in response.parts:
             batch = part.messages or pb.ByteBatch()
             try:
@@ -228,12 +236,9 @@ class Channel(Generic[Item]):
                     raise HedgerowError("too_large", "over 16 MiB of replies are unread: read them while you send")
         return not buffer.is_closed
 
-    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request, spent: float = 0) -> Response:
-        """The timeout is shorter by the seconds that a failed AwaitStreams has spent."""
-        own = self._calls.timeout
-        timeout = min(max(own - spent, min(own, _MIN_READ_TIMEOUT)) + NODE_WAIT, MAX_DURATION)
+    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
         try:
-            return await transfer_call(self._calls, method, request, timeout, NODE_WAIT)
+            return await transfer_call(self._calls, method, request, poll_timeout_of(self._calls), NODE_WAIT)
         except HedgerowError as error:
             raise _stream_error(error) from None
 

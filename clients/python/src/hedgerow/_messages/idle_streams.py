@@ -9,22 +9,26 @@ from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
 from .._runtime.per_loop import PerLoop
-from .._transport.calls import Calls
+from .._transport.calls import MAX_DURATION, Calls
+from .._transport.retry_rules import is_transient
 from .._transport.service import Service
 
 NODE_WAIT = 2
 """Seconds for which a node holds a call that it cannot serve yet."""
 _MAX_GROUP_STREAMS = 100
 """Maximum streams of one AwaitStreams. Each message to an idle stream makes the others' ids travel again."""
-_AWAIT_TIMEOUT = 5
-"""Maximum seconds of AwaitStreams. The streams' own reads get the rest of their time."""
 _FALLBACK_TIME = 10
-"""Seconds for which streams read by themselves after AwaitStreams has failed, as it does at an older node."""
+"""Seconds for which streams read by themselves after AwaitStreams was refused, as it is at an older node."""
+
+
+def poll_timeout_of(calls: Calls) -> float:
+    """Seconds for a call that the node may hold."""
+    return min(calls.timeout + NODE_WAIT, MAX_DURATION)
 
 
 @dataclass(eq=False, slots=True)
 class _Member:
-    left: asyncio.Future[float]
+    left: asyncio.Future[HedgerowError | None]
     is_awaited: bool
     """Whether a call names the stream."""
 
@@ -39,29 +43,29 @@ class _Group:
 
 
 class IdleStreams:
-    """Belongs to one loop. The shared call carries no message, so a failure loses nothing."""
+    """Belongs to one loop. The shared call has the timeout and the retries of a read."""
 
     def __init__(self) -> None:
         self._groups: list[_Group] = []
         self._group_of: dict[str, _Group] = {}
         self._fallback_until = -math.inf
 
-    async def wait(self, calls: Calls, id: str) -> float:
+    async def wait(self, calls: Calls, id: str) -> HedgerowError | None:
         """Returns when the stream should read again: at once until a shared call names it.
 
-        The result is the seconds that a failed call has taken, which count towards the read's timeout.
+        The result is the call's error if the node has stayed out of reach.
         """
         if now() < self._fallback_until:
-            return 0
+            return None
         member = (self._group_of.get(id) or self._join(calls, id)).members[id]
-        return await member.left if member.is_awaited else 0
+        return await member.left if member.is_awaited else None
 
-    def leave(self, id: str, spent: float = 0) -> None:
+    def leave(self, id: str, failure: HedgerowError | None = None) -> None:
         """Called when a stream has got messages, or is over."""
         if (group := self._group_of.pop(id, None)) is None:
             return
         if not (left := group.members.pop(id).left).done():
-            left.set_result(spent)
+            left.set_result(failure)
         if not group.members and group.polling is not None:
             self._groups.remove(group)
             group.polling.cancel()
@@ -77,20 +81,22 @@ class IdleStreams:
         return group
 
     async def _poll(self, calls: Calls, group: _Group) -> None:
-        timeout, since = min(calls.timeout + NODE_WAIT, _AWAIT_TIMEOUT), now()
+        timeout, failure = poll_timeout_of(calls), None
         try:
             while group.members:
-                since = now()
                 for member in group.members.values():
                     member.is_awaited = True
                 request = pb.AwaitStreamsRequest(streams=list(group.members))
                 for id in (await calls.call(Service.await_streams, request, "read", timeout, NODE_WAIT)).ready:
                     self.leave(id)
-        except HedgerowError:  # each stream's own read finds out whether the failure concerns it
-            self._fallback_until = now() + _FALLBACK_TIME
+        except HedgerowError as error:
+            if is_transient(error):  # it has outlasted the retries
+                failure = error
+            else:  # each stream's own read finds out whether the refusal concerns it
+                self._fallback_until = now() + _FALLBACK_TIME
         finally:
             for id in list(group.members):
-                self.leave(id, now() - since)
+                self.leave(id, failure)
 
 
 _by_client = WeakKeyDictionary[Calls, PerLoop[IdleStreams]]()

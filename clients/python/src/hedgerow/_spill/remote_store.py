@@ -12,17 +12,16 @@ from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.fork import check_process
-from .._runtime.signal import Signal
+from .._runtime.signal import Signal, interrupted_by
+from .._runtime.timers import sleep
 from .._transport.calls import Calls
 from .._transport.connection import Method
 from .._transport.service import Request, Response, Service
 from .types import SpillLimits, SpillStats, Tier, TierStats
 
 _HANDLE_PREFIX = "hedgerow-spill:"
-_DEFAULT_TIMEOUT = 10
-"""Default seconds of a client's `timeout`."""
 _RECORDS_TIMEOUT = 30
-"""Replaces that default for a call with records, since a node waits 10 s for a silent host. Any other timeout holds."""
+"""Replaces the client's default timeout for a call with records, since a node waits 10 s for a silent host."""
 _MAX_KEEP_ALIVE_INTERVAL = 10
 """Maximum seconds between two calls of an open writer or a running iteration."""
 _MIN_EXPIRY, _MAX_EXPIRY = 0.1, 86_400
@@ -55,9 +54,20 @@ class RemoteStore:
         self.closed.raise_if_set()
 
     async def move_records(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
-        """Makes a call that appends or fetches records, with its longer default timeout."""
-        timeout = _RECORDS_TIMEOUT if self.calls.timeout == _DEFAULT_TIMEOUT else None
-        return await transfer_call(self.calls, method, request, timeout)
+        """Makes a call that appends or fetches records, and waits for an overloaded node without a limit."""
+        timeout, refusals = _RECORDS_TIMEOUT if self.calls.has_default_timeout else None, 0
+        while True:
+            try:
+                return await transfer_call(self.calls, method, request, timeout)
+            except HedgerowError as error:
+                if error.code != "overloaded":
+                    raise
+                pause, refusals = self.calls.retry_delay(error, refusals), refusals + 1
+            # A refused call does not delay the store's expiry. The next one reports any lasting error.
+            with suppress(HedgerowError):
+                await self.find()
+            async with interrupted_by(self.closed), interrupted_by(self.calls.closed):
+                await sleep(pause)
 
     async def find(self, timeout: Seconds | None = None) -> pb.SpillStatus:
         response = await transfer_call(self.calls, Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)

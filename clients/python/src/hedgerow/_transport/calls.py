@@ -34,6 +34,8 @@ from .retry_rules import (
 from .service import Request, Response, Service
 from .wire_errors import not_sent_error
 
+_DEFAULT_TIMEOUT = 10
+"""Default seconds of a client's `timeout`."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.05, 1
 """Seconds between two attempts. The first pause hides a short fault, and the longest spares a node that recovers."""
 _MIN_ATTEMPT = 1
@@ -94,8 +96,9 @@ class _Call(Generic[Request, Response]):
 class Calls:
     """All calls of a client. They share one current address."""
 
-    def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
-        self.timeout = seconds_of("timeout", timeout, maximum=MAX_DURATION)
+    def __init__(self, connections: Sequence[Connection], timeout: Seconds | None) -> None:
+        self.timeout = seconds_of("timeout", _DEFAULT_TIMEOUT if timeout is None else timeout, maximum=MAX_DURATION)
+        self.has_default_timeout = self.timeout == _DEFAULT_TIMEOUT
         self.closing = Signal()
         """Set before `close` waits for the calls in progress. Its listeners may start last calls."""
         self.closed = Signal()
@@ -324,6 +327,8 @@ class Calls:
         """
         if error.code == "expired" and call.is_write and not call.had_unknown_outcome:
             return self._plan_new_valid_until(call)
+        if error.code == "overloaded" and isinstance(call.request, pb.SpillAppendRequest | pb.SpillFetchRequest):
+            return False  # `move_records` repeats the call
         pause = self.retry_delay(error, call.failures)
         if has_time_for_retry(pause, call.deadline) and may_repeat(error, call.idempotency):
             call.had_unknown_outcome |= call.idempotency == "idempotent" and is_outcome_unknown(error)

@@ -84,11 +84,11 @@ export class ClientListeners implements AsyncDisposable {
 
   /** Throws `unavailable` for a port in use, and `invalid_argument` for a file or an address. Nothing then stays open. */
   static async open(config: ListenersConfig, context: ListenersContext): Promise<ClientListeners> {
-    const { clock, names } = context;
+    const { clock, logger, names } = context;
     await using opening = new AsyncDisposableStack();
     const tls = await readTls(config, context);
     const address = bindAddress(config.httpAddr, config.peerAddr);
-    const http = new HttpListener({ address, tls, clock, name: names.httpAddr });
+    const http = new HttpListener({ address, tls, clock, logger, name: names.httpAddr });
     opening.defer(() => http.stop());
     const grpc = await openGrpc(config, tls, clock);
     // In parallel, since each gives its work in progress some time.

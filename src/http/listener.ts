@@ -1,4 +1,5 @@
 import { HedgerowError } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
 import { joinAddress, splitAddress } from "../node/address.ts";
 import type { Server } from "../rpc/bind.ts";
 import { pathOfUrl } from "../rpc/base-route.ts";
@@ -52,8 +53,8 @@ export class HttpListener {
   #isLeaving = false;
 
   /** Opens the listener. If that fails, throws a HedgerowError in one line with the setting's `name` and the fix. */
-  constructor(options: ListenerOptions & { readonly name?: string }) {
-    const { address, tls, clock, name = FLAG_NAMES.httpAddr } = options;
+  constructor(options: ListenerOptions & { readonly name?: string; readonly logger?: Logger }) {
+    const { address, tls, clock, logger, name = FLAG_NAMES.httpAddr } = options;
     const { host, port } = splitAddress(address);
     this.host = host === "" ? "0.0.0.0" : host;
     this.#clock = clock;
@@ -64,6 +65,7 @@ export class HttpListener {
         port,
         tls: tls && { cert: tls.cert, key: tls.key },
         maxUnsentBytes: MAX_SOCKET_BYTES,
+        logger,
         fetch: (request, server) => {
           const reply =
             this.#startup.served?.fetch(request, server) ?? this.#fetchEarly(request, server);

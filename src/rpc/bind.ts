@@ -1,4 +1,5 @@
 import { HedgerowError, messageOf, systemErrorCode } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
 import { limitUnsentBytes } from "../runtime/socket-buffers.ts";
 
 export type Server = Bun.Server<undefined>;
@@ -11,6 +12,8 @@ export interface BindOptions {
   readonly tls?: Bun.TLSOptions | undefined;
   /** Maximum bytes that the kernel queues for a peer that does not read. Default: the kernel's own limit. */
   readonly maxUnsentBytes?: number | undefined;
+  /** Gets a warning if the kernel refuses that limit. Default: none. */
+  readonly logger?: Logger | undefined;
   readonly fetch: (request: Request, server: Server) => Response | Promise<Response>;
 }
 
@@ -20,14 +23,19 @@ export interface BindOptions {
  */
 export const IDLE_SECONDS = 120;
 
+const UNLIMITED_SOCKETS =
+  "the kernel refuses TCP_NOTSENT_LOWAT, so each client that does not read may hold 4 MB: leave spare memory for such clients";
+
 /**
  * Opens a server for HTTP/2 and HTTP/1.1 on one port. Throws `unavailable` if the port is in use, and
  * `invalid_argument` if the address cannot be bound. The error is one line and has the fix.
  */
 export function bind(options: BindOptions): Server {
   const server = listen(options);
-  const { maxUnsentBytes } = options;
-  if (maxUnsentBytes !== undefined) limitUnsentBytes(server.port as number, maxUnsentBytes);
+  const { maxUnsentBytes, logger } = options;
+  const port = server.port as number;
+  if (maxUnsentBytes !== undefined && !limitUnsentBytes(port, maxUnsentBytes))
+    logger?.warn(UNLIMITED_SOCKETS, { port });
   return server;
 }
 

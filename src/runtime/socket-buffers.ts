@@ -22,18 +22,20 @@ let libc: ReturnType<typeof openLibc> | null = null;
 /**
  * Limits the bytes that the kernel queues for a peer that does not read, on each connection that this process accepts at the
  * port. Linux would queue up to 4 MB each, which cgroup v2 charges to the container. Bytes in flight do not count, so a
- * distant peer keeps its throughput. Does nothing on other systems.
+ * distant peer keeps its throughput. Does nothing on other systems. Returns false if Linux has not taken the limit.
  */
-export function limitUnsentBytes(port: number, bytes: number): void {
-  if (process.platform !== "linux") return;
+export function limitUnsentBytes(port: number, bytes: number): boolean {
+  if (process.platform !== "linux") return true;
   libc ??= openLibc();
   const value = Int32Array.of(bytes);
   // Bun does not expose a server's descriptor.
   for (let descriptor = 0; descriptor < MAX_DESCRIPTOR; descriptor++) {
     if (listeningPort(libc, descriptor) !== port) continue;
-    libc.setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, value, value.byteLength);
-    return;
+    return (
+      libc.setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, value, value.byteLength) === 0
+    );
   }
+  return false;
 }
 
 /** null unless the descriptor is a listening TCP socket. */

@@ -98,7 +98,7 @@ export class GrpcListener {
     }
     const bound = server.address();
     const boundPort = typeof bound === "object" && bound !== null ? bound.port : port;
-    limitUnsentBytes(boundPort, MAX_SOCKET_BYTES);
+    limitUnsentBytes(boundPort, MAX_SOCKET_BYTES); // the HTTP listener warns if the kernel refuses
     return new GrpcListener(joinAddress(host, boundPort), server, clock);
   }
 

@@ -1,10 +1,12 @@
 // The kernel's memory for clients that do not read, which cgroup v2 charges to the node's container.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Hedgerow } from "../../../../../src/hedgerow.ts";
 import { silentLogger } from "../../../../../src/observe/logger.ts";
+import * as socketBuffers from "../../../../../src/runtime/socket-buffers.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { testFolder } from "../../../../kit/cli/process-kit.ts";
+import { RecordingLogger } from "../../../../kit/rpc/nodes.ts";
 import { STALL_PROOF } from "../../../../kit/started.ts";
 import { until } from "../../../../kit/wait.ts";
 import { envelope } from "../../../../../src/rpc/envelopes.ts";
@@ -54,5 +56,18 @@ test.skipIf(process.platform !== "linux")(
     }
     await until("the socket is full", () => (sendQueuesAt(port)[0] ?? 0) > 0);
     expect(sendQueuesAt(port)[0]).toBeLessThanOrEqual(192 * KIB);
+  },
+);
+
+test.each([true, false])(
+  "a node warns only if its sockets get no limit: refused is %p",
+  async (isRefused) => {
+    using limit = spyOn(socketBuffers, "limitUnsentBytes");
+    if (isRefused) limit.mockReturnValue(false);
+    const logger = new RecordingLogger();
+    const store = `sqlite:${await testFolder()}/hedgerow.db`;
+    const listening = { address: "127.0.0.1:0", http: { listen: "127.0.0.1:0" } };
+    await (await Hedgerow.start({ store, logger, ...listening, ...STALL_PROOF })).stop();
+    expect(logger.lines.some((line) => line.includes("TCP_NOTSENT_LOWAT"))).toBe(isRefused);
   },
 );

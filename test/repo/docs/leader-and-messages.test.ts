@@ -69,3 +69,16 @@ testProgram(PAGE, "stream", "its own handler replies in upper case", async (page
   const { url } = await serve(page.folder, otherNodesFlags(PAGE));
   expect(await page.run({ url })).toBe("ONE\nTWO\n");
 });
+
+testProgram(PAGE, "batches", "sends all items again after a failed stream", async (page) => {
+  let received = 0;
+  await page.node({
+    async *onStream(messages) {
+      for await (const message of messages) {
+        if (++received === 2) throw new Error("failing on purpose");
+        yield message;
+      }
+    },
+  });
+  expect(await page.run()).toBe("[b'one', b'two', b'three']\n");
+});

@@ -77,6 +77,8 @@ type Client struct {
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
 	// The set of each open *recordSender.
 	spillWriters sync.Map
+	// Timeout of a call that appends or fetches records.
+	recordsTimeout time.Duration
 
 	// Writes that wait for a leader must not delay reads, which need none.
 	readCalls, writeCalls callLimit
@@ -123,6 +125,7 @@ func Connect(config Config) (*Client, error) {
 		watchReads: watchReads{limit: make(callLimit, maxBatchCalls), lone: make(callLimit, maxLoneWatchReads)},
 		ephemeral:  ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
 	}
+	c.recordsTimeout = cmp.Or(config.Timeout, spillTransferTimeout)
 	c.publisher = newPublisher(c)
 	for _, address := range config.Addresses {
 		endpoint, err := newEndpoint(address, config, &c.blocks)

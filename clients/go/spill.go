@@ -172,10 +172,7 @@ func moveRecords[Request, Response any](
 	ctx context.Context, s *SpillStore, p policy,
 	method func(api, context.Context, Request) (Response, error), request Request,
 ) (Response, error) {
-	p.timeout, p.endsAtOverload = s.client.timeout, true
-	if p.timeout == defaultTimeout {
-		p.timeout = spillTransferTimeout
-	}
+	p.timeout, p.endsAtOverload = s.client.recordsTimeout, true
 	for refusals := 0; ; refusals++ {
 		response, err := callSince070(ctx, s.client, p, method, request)
 		if err == nil || asError(err).Code != ErrOverloaded || hasEnded(ctx) {

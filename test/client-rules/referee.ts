@@ -75,7 +75,7 @@ class Referee {
   constructor(private readonly runner: RunnerProcess) {}
 
   async play({ name: _, client = {}, steps, ...unknown }: Case): Promise<void> {
-    const { addresses = 1, timeoutMs = 10_000, shareRequests = true, ...other } = client;
+    const { addresses = 1, timeoutMs, shareRequests = true, ...other } = client;
     refuseFields(Object.keys({ ...unknown, ...other }));
     const urls = ["a", "b", "c"].slice(0, addresses).map(urlOf);
     await this.#run({ do: "begin", addresses: urls, timeoutMs, shareRequests });

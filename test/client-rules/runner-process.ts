@@ -15,7 +15,8 @@ export type Command =
   | {
       readonly do: "begin";
       readonly addresses: readonly string[];
-      readonly timeoutMs: number;
+      /** Default: the client's own. */
+      readonly timeoutMs?: number | undefined;
       readonly shareRequests: boolean;
     }
   | { readonly do: "call"; readonly number: number; readonly call: Call }

@@ -158,7 +158,7 @@ export function createRemoteParts(
     worker,
     processZone,
   });
-  const hasDefaultTimeout = timeoutMs === 10_000;
+  const hasDefaultTimeout = options.timeoutMs === undefined;
   const transfers = transferCallsOf({
     calls,
     nodes: urls.length,

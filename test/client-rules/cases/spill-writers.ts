@@ -83,7 +83,7 @@ export const SPILL_WRITERS: readonly Case[] = [
       [append("b"), FLUSH, appended(0, "a"), appended(1, "b"), RETURNS],
     ],
   },
-  ...[2_000, 15_000].map((timeoutMs): Case => ({
+  ...[2_000, 10_000, 15_000].map((timeoutMs): Case => ({
     name: `a client's own timeout of ${timeoutMs} ms also holds for a batch`,
     client: { timeoutMs },
     steps: [

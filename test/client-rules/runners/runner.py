@@ -77,10 +77,10 @@ MIRROR_CALLBACKS: Json = {
 class Session:
     """One case's client, with its program. With threads, its coroutines block instead of awaiting."""
 
-    def __init__(self, addresses: list[str], timeout_ms: float, share_requests: bool) -> None:
+    def __init__(self, addresses: list[str], share_requests: bool, timeout_ms: float | None = None) -> None:
         self.began = simulation.now
         self._address = addresses[0]
-        self._settings: Json = {"timeout": timeout_ms / 1000, "share_requests": share_requests}
+        self._settings: Json = {"timeout": timeout_ms and timeout_ms / 1000, "share_requests": share_requests}
         connect = hedgerow.connect if USES_THREADS else hedgerow.connect_async
         self._cluster: Any = connect(addresses, **self._settings)
         self._cancels: dict[int, Callable[[], object]] = {}

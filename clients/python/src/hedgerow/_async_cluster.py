@@ -80,7 +80,7 @@ def connect_async(
     addresses: str | Iterable[str],
     *,
     token: Token = None,
-    timeout: Seconds = 10,
+    timeout: Seconds | None = None,
     ca_file: File | None = None,
     cert_file: File | None = None,
     key_file: File | None = None,

@@ -65,7 +65,7 @@ def connect(
     addresses: str | Iterable[str],
     *,
     token: Token = None,
-    timeout: Seconds = 10,
+    timeout: Seconds | None = None,
     ca_file: File | None = None,
     cert_file: File | None = None,
     key_file: File | None = None,
@@ -84,7 +84,7 @@ def connect(
     Args:
         addresses: URLs of the nodes' HTTP listeners. When one fails, the client uses the next.
         token: A token of the nodes' `--client-token-file`, or a quick function that returns it for each attempt.
-        timeout: Default timeout of a call with all its attempts.
+        timeout: Timeout of a call with all its attempts. Default: 10 seconds, and 30 for a batch of spill records.
         ca_file: PEM file of the authority of the nodes' certificates. Default: the system's authorities.
         cert_file: PEM certificate for a proxy that asks for one, with its `key_file`.
         on_ephemeral_lost: Called when the client's ephemeral keys are lost: put them again.

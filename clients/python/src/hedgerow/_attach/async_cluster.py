@@ -47,7 +47,7 @@ def attach_async(
     attach_timeout: Seconds | None = None,
     background: bool = False,
     token: Token = None,
-    timeout: Seconds = 10,
+    timeout: Seconds | None = None,
     ca_file: File | None = None,
     cert_file: File | None = None,
     key_file: File | None = None,
@@ -122,7 +122,7 @@ class AsyncAttachedCluster(AsyncCluster):
     def __init__(
         self,
         connection: Connection,
-        timeout: Seconds,
+        timeout: Seconds | None,
         attach_timeout: AttachWait,
         handlers: Mapping[str, Callable[[Any, Any], object]],
         step_handlers: Mapping[str, StepHandler],

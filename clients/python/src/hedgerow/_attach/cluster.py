@@ -54,7 +54,7 @@ def attach(
     background: bool = False,
     max_handler_threads: int = 256,
     token: Token = None,
-    timeout: Seconds = 10,
+    timeout: Seconds | None = None,
     ca_file: File | None = None,
     cert_file: File | None = None,
     key_file: File | None = None,
@@ -140,7 +140,7 @@ class AttachedCluster(Cluster):
     def __init__(
         self,
         connection: Connection,
-        timeout: Seconds,
+        timeout: Seconds | None,
         attach_timeout: AttachWait,
         max_handler_threads: int,
         handlers: dict[str, Callable[[Any, Any], object]],

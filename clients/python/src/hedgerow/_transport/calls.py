@@ -98,7 +98,7 @@ class Calls:
 
     def __init__(self, connections: Sequence[Connection], timeout: Seconds | None) -> None:
         self.timeout = seconds_of("timeout", _DEFAULT_TIMEOUT if timeout is None else timeout, maximum=MAX_DURATION)
-        self.has_default_timeout = self.timeout == _DEFAULT_TIMEOUT
+        self.has_default_timeout = timeout is None
         self.closing = Signal()
         """Set before `close` waits for the calls in progress. Its listeners may start last calls."""
         self.closed = Signal()

@@ -293,11 +293,11 @@ export interface CommitOptions extends RetriedOptions {
 
 /** Allows a store to save round trips if a condition fails. A store may ignore it. */
 export interface CommitShortcuts {
-  /** The data that the caller would look up after a refusal. The outcome may have it as `found`. */
-  lookup(): Lookup;
+  /** The data that the caller would look up after a refusal, for the outcome's `found`. null: it expects no refusal. */
+  lookup(): Lookup | null;
   /**
    * The commit's rows and expected versions, in their order, as parts that the store may omit if one of their versions
-   * is not the newest. null: all rows or none.
+   * is not the newest. Only with a lookup. null: all rows or none.
    */
   parts(): readonly CommitPart[] | null;
 }

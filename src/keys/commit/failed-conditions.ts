@@ -7,12 +7,12 @@ import type {
 import { keysOf } from "../write.ts";
 import { BatchSnapshot, type Candidate, type Plan } from "./judge.ts";
 
-/** Commits after a failed condition that may omit writes. Such a commit checks each condition twice. */
-const PARTIAL_COMMITS = 32;
+/** Commits after a failed condition that expect another one. Their statements cost the database more CPU time. */
+const WARY_COMMITS = 32;
 
 /** Keeps failed conditions from delaying other writes, and knows which refusals a promotion cannot undo. */
 export class FailedConditions {
-  #partialCommitsLeft = 0;
+  #waryCommitsLeft = 0;
   /** Whether the store may show versions that are not durable. */
   #showsUnconfirmed = false;
   /** All versions up to this timestamp are durable. */
@@ -21,15 +21,15 @@ export class FailedConditions {
   /** The shortcuts for the commit of a plan. `judged`: all writes of the plan. */
   shortcutsFor(plan: Plan<Candidate>, judged: readonly Candidate[]): CommitShortcuts {
     return {
-      lookup: () => BatchSnapshot.lookupFor(judged),
-      parts: () => (this.#partialCommitsLeft > 0 ? partsOf(plan) : null),
+      lookup: () => (this.#waryCommitsLeft > 0 ? BatchSnapshot.lookupFor(judged) : null),
+      parts: () => partsOf(plan),
     };
   }
 
   /** Called with the outcome of each commit, and the snapshot that it was planned on. */
   onOutcome(outcome: CommitOutcome, snapshot: BatchSnapshot | null): void {
     const hasFailed = outcome.kind === "committed" ? outcome.omitted !== undefined : true;
-    this.#partialCommitsLeft = hasFailed ? PARTIAL_COMMITS : this.#partialCommitsLeft - 1;
+    this.#waryCommitsLeft = hasFailed ? WARY_COMMITS : this.#waryCommitsLeft - 1;
     if (outcome.kind === "refused" && outcome.isUnconfirmed === true) this.#showsUnconfirmed = true;
     if (outcome.kind !== "committed") return;
     // Not the commit's `time`: a commit without rows takes no lock, so a version with a smaller timestamp may follow.

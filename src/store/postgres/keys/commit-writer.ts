@@ -99,10 +99,12 @@ export class CommitWriter {
     fence: Fence | null,
     shortcuts: CommitShortcuts | undefined,
   ): CommitStatement {
+    if (shortcuts === undefined) return orderedCommit(this.tables, commit, fence);
     const isSettled = this.leaders.isSettled && this.#direct.isSettled;
-    return shortcuts !== undefined && commit.expected.length > 0 && isSettled
-      ? conditionalCommit(this.tables, commit, fence, shortcuts)
-      : orderedCommit(this.tables, commit, fence, shortcuts === undefined);
+    const lookup = commit.expected.length > 0 && isSettled ? shortcuts.lookup() : null;
+    return lookup === null
+      ? orderedCommit(this.tables, commit, fence, false)
+      : conditionalCommit(this.tables, commit, fence, lookup, shortcuts.parts());
   }
 
   /** Reads the database only for a commit that needs an order which this store has not seen yet. */

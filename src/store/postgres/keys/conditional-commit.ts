@@ -1,4 +1,4 @@
-import type { Commit, CommitOutcome, CommitPart, CommitShortcuts, Fence } from "../../ports.ts";
+import type { Commit, CommitOutcome, CommitPart, Fence, Lookup } from "../../ports.ts";
 import type { Row } from "../connection/connection.ts";
 import type { Tables } from "../schema/tables.ts";
 import { fenceValues, isNewest, logTime } from "../sql.ts";
@@ -40,10 +40,10 @@ export function conditionalCommit(
   tables: Tables,
   commit: Commit,
   fence: Fence | null,
-  shortcuts: CommitShortcuts,
+  lookup: Lookup,
+  parts: readonly CommitPart[] | null,
 ): CommitStatement {
   const bound = new BoundValues(fenceValues(fence));
-  const [lookup, parts] = [shortcuts.lookup(), shortcuts.parts()];
   const { before, time, omitted } =
     parts === null ? commitAll(tables, commit, bound) : commitParts(tables, commit, parts, bound);
   const body = `, ${before}

@@ -63,6 +63,10 @@ const unlock: Prepare = async ({ client }, name) => {
   return () => held.release();
 };
 
+function failCondition(caller: Pick<Client, "put">, key: string): () => Promise<unknown> {
+  return () => expectCode(caller.put(key, "w", { ifVersion: "" }), "conflict");
+}
+
 function afterIdle(prepare: Prepare): Prepare {
   return async (world, name) => {
     const call = await prepare(world, name);
@@ -101,25 +105,35 @@ const CALLS: Readonly<Record<string, readonly [Cost, Prepare]>> = {
       () =>
         client.get(key),
   ],
-  "a failed condition": [
+  "the first failed condition in 32 commits": [
+    [2, 0, 1],
+    async ({ client, leader }, key) => {
+      for (let i = 0; i < 32; i++) await leader.put(key, "v");
+      return failCondition(client, key);
+    },
+  ],
+  "a further failed condition": [
     [1, 0, 1],
     async ({ client }, key) => {
       await client.put(key, "v");
-      return () => expectCode(client.put(key, "w", { ifVersion: "" }), "conflict");
+      await failCondition(client, key)();
+      return failCondition(client, key);
     },
   ],
-  "a condition that fails for a version that the leader has not confirmed": [
+  "a further one, for a version that the leader has not confirmed,": [
     [2, 1, 1],
     async ({ client }, key) => {
+      await client.put(key, "v");
+      await failCondition(client, key)();
       await client.put(key, "v", { directWrite: true });
-      return () => expectCode(client.put(key, "w", { ifVersion: "" }), "conflict");
+      return failCondition(client, key);
     },
   ],
   "the leader's batch with a further failed condition": [
     [1, 1, 0],
     async ({ leader }, key) => {
       await leader.put(key, "v");
-      const fail = () => expectCode(leader.put(key, "w", { ifVersion: "" }), "conflict");
+      const fail = failCondition(leader, key);
       await fail();
       return () => Promise.all([fail(), fail(), leader.put(`${key}/other`, "v")]);
     },

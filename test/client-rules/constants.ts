@@ -154,6 +154,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "lateAfter",
     },
     {
+      what: "calls without a result from which a request counts as in flight for all that time",
+      count: 40,
+      why: "Fewer calls gain little from a batch, and on a real network would wait a round trip for it.",
+      typescript: "call-queue.ts FULL_LOAD_CALLS",
+      python: "_transport/call_queue.py _FULL_LOAD_CALLS",
+      go: "fullLoadCalls",
+    },
+    {
       what: "maximum calls of a batch",
       count: 256,
       why: "The cost of the request is then negligible, and one failure hits few calls.",

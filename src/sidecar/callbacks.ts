@@ -1,6 +1,10 @@
 import type { MessageHandler } from "../api/messages.ts";
 import type { KeyHandler } from "../api/owners.ts";
-import { DEFAULT_ALARM_TIMEOUT_MS, type StepRunner } from "../api/step-runner.ts";
+import {
+  type AlarmPolicies,
+  DEFAULT_ALARM_TIMEOUT_MS,
+  type StepRunner,
+} from "../api/step-runner.ts";
 import { usageError } from "../errors.ts";
 import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
@@ -28,6 +32,8 @@ export interface CallbacksOptions extends Pick<
   readonly alarmTimeoutMs?: number;
   /** Maximum concurrent alarms, by prefix. Default 192. */
   readonly alarmLimits?: ReadonlyMap<string, number>;
+  /** The service's named alarms, by prefix. Default: none. */
+  readonly namedAlarms?: ReadonlyMap<string, AlarmPolicies | undefined>;
   /** The version of the service's states, by prefix. Default 1. */
   readonly stateVersions?: ReadonlyMap<string, number>;
   /** null: requests are signed only with `keyLines`. */
@@ -86,6 +92,7 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
       run: keyCallback.runStep,
       versionOf: (prefix) => stateVersions?.get(prefix) ?? 1,
       alarmTimeoutMs: () => alarmTimeoutMs,
+      namedAlarms: (prefix) => options.namedAlarms?.get(prefix),
       maxConcurrentAlarms: (prefix) => alarmLimits?.get(prefix),
       maxConcurrentSteps: concurrency.key,
     },

@@ -1,29 +1,45 @@
 // A step as the JSON of `--on-key`. docs/guide/sidecar.md has both forms.
-import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
+import type {
+  AlarmChange,
+  NamedAlarmChange,
+  StepOutcome,
+  StepRequest,
+} from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { parseJsonObject, unlessTooDeep } from "../portable/faithful-json.ts";
+import { isObject } from "../runtime/value-kinds.ts";
 
-const FIELD_TYPES: Readonly<Record<string, string>> = {
-  state: "object",
-  reply: "string",
-  replyBase64: "string",
+type FieldTypes = Readonly<Record<string, string>>;
+
+const ALARM_FIELD_TYPES: FieldTypes = {
   alarmInMs: "number",
   alarmAtMs: "number",
   cancelAlarm: "boolean",
+};
+const FIELD_TYPES: FieldTypes = {
+  state: "object",
+  reply: "string",
+  replyBase64: "string",
+  ...ALARM_FIELD_TYPES,
   delete: "boolean",
+  alarms: "object",
 };
 
 /** A time in 1973. A smaller number is a time in seconds or a delay, and its alarm would fire at once. */
 const MIN_ALARM_AT_MS = 1e11;
 
-interface StepResponse {
-  readonly state?: object | null;
-  readonly reply?: string | null;
-  readonly replyBase64?: string | null;
+interface AlarmFields {
   readonly alarmInMs?: number | null;
   readonly alarmAtMs?: number | null;
   readonly cancelAlarm?: boolean | null;
+}
+
+interface StepResponse extends AlarmFields {
+  readonly state?: object | null;
+  readonly reply?: string | null;
+  readonly replyBase64?: string | null;
   readonly delete?: boolean | null;
+  readonly alarms?: object | null;
 }
 
 const utf8 = new TextEncoder();
@@ -31,13 +47,23 @@ const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** The body of the request. Throws `handler_failed` if the stored value is no JSON object. */
 export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
-  const { prefix, state, data, alarmAt } = request;
+  const { prefix, state, data, alarmName, alarmAt, namedAlarmTimes } = request;
   if (state !== null && parseJsonObject(state) === null) {
     const problem = `the state of ${JSON.stringify(key)} is no JSON object`;
     throw new HedgerowError("handler_failed", `${problem}: put a valid one, or delete the key`);
   }
   const alarmTime = alarmAt === null ? null : new Date(alarmAt);
-  const fields = JSON.stringify({ key, prefix, ...(data && messageFields(data)), alarmTime });
+  const alarmTimes =
+    namedAlarmTimes &&
+    Object.fromEntries(Array.from(namedAlarmTimes, ([name, at]) => [name, new Date(at)]));
+  const fields = JSON.stringify({
+    key,
+    prefix,
+    ...(data && messageFields(data)),
+    alarmName,
+    alarmTime,
+    alarmTimes,
+  });
   // The stored text goes unchanged, since parsing would round large integers.
   return utf8.encode(`${fields.slice(0, -1)},"state":${state}}`);
 }
@@ -55,9 +81,8 @@ export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutc
     state: response.state
       ? unlessTooDeep(() => changedState(text, stored), tooDeepError)
       : undefined,
-    alarmInMs: response.alarmInMs ?? undefined,
-    alarmAtMs: alarmTimeOf(response),
-    cancelAlarm: response.cancelAlarm ?? undefined,
+    ...alarmChangeOf(response),
+    namedAlarms: response.alarms ? Object.entries(response.alarms).map(namedChangeOf) : undefined,
     delete: response.delete ?? undefined,
   };
 }
@@ -78,19 +103,40 @@ function responseOf(text: string): StepResponse {
   const response = parseJsonObject(text);
   if (response === null)
     throw responseError("is no JSON object: respond with {} to change nothing");
-  for (const [name, value] of Object.entries(response)) {
-    if (!Object.hasOwn(FIELD_TYPES, name)) {
-      const known = Object.keys(FIELD_TYPES).join(", ");
-      throw responseError(`has the field ${JSON.stringify(name.slice(0, 40))}: use only ${known}`);
-    }
-    const type = FIELD_TYPES[name];
-    if (value !== null && (typeof value !== type || Array.isArray(value)))
-      throw responseError(`has an invalid ${name}: give a JSON ${type}`);
-  }
+  checkFields(response, FIELD_TYPES);
   return response;
 }
 
-function alarmTimeOf({ alarmAtMs, alarmInMs }: StepResponse): number | undefined {
+function checkFields(fields: object, types: FieldTypes): void {
+  for (const [name, value] of Object.entries(fields)) {
+    if (!Object.hasOwn(types, name)) {
+      const known = Object.keys(types).join(", ");
+      throw responseError(`has the field ${JSON.stringify(name.slice(0, 40))}: use only ${known}`);
+    }
+    const type = types[name];
+    if (value !== null && (typeof value !== type || Array.isArray(value)))
+      throw responseError(`has an invalid ${name}: give a JSON ${type}`);
+  }
+}
+
+function namedChangeOf([name, fields]: [string, unknown]): NamedAlarmChange {
+  if (!isObject(fields))
+    throw responseError(
+      'has an invalid alarm: give each name an object such as {"alarmInMs":1000}',
+    );
+  checkFields(fields, ALARM_FIELD_TYPES);
+  return { name, ...alarmChangeOf(fields) };
+}
+
+function alarmChangeOf(fields: AlarmFields): AlarmChange {
+  return {
+    alarmInMs: fields.alarmInMs ?? undefined,
+    alarmAtMs: alarmTimeOf(fields),
+    cancelAlarm: fields.cancelAlarm ?? undefined,
+  };
+}
+
+function alarmTimeOf({ alarmAtMs, alarmInMs }: AlarmFields): number | undefined {
   if (typeof alarmAtMs !== "number") return undefined;
   if (typeof alarmInMs === "number")
     throw responseError("has alarmAtMs and alarmInMs: give one of them");

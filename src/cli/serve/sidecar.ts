@@ -1,8 +1,9 @@
 import { usageError } from "../../errors.ts";
 import type { HedgerowNode } from "../../api/node.ts";
-import { DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-runner.ts";
+import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-runner.ts";
 import { passiveError } from "../../node/passive.ts";
 import type { Logger } from "../../observe/logger.ts";
+import { alarmPoliciesOf } from "../../portable/alarm-policies.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { fetchLimit } from "../../runtime/system.ts";
 import type { Callbacks } from "../../sidecar/callbacks.ts";
@@ -40,6 +41,7 @@ export async function openSidecar(
   }
   checkPrefixes(config, "stateVersion", "version");
   checkPrefixes(config, "alarmLimit", "limit");
+  checkPrefixes(config, "namedAlarms", "alarms");
   if (onSend === null && onBroadcast === null && onKey === null) {
     const fix = "give --on-send, --on-broadcast or --on-key with it";
     if (concurrency !== null) {
@@ -72,6 +74,7 @@ export async function openSidecar(
     concurrency,
     alarmTimeoutMs: config.alarmTimeout,
     alarmLimits: config.alarmLimit,
+    namedAlarms: namedAlarmsOf(config),
     stateVersions: config.stateVersion,
     graceMs: config.callbackGrace,
     fetchLimit: fetchLimit(),
@@ -79,10 +82,23 @@ export async function openSidecar(
   });
 }
 
+/** Throws `invalid_argument`. */
+function namedAlarmsOf({
+  namedAlarms,
+  alarmTimeout,
+}: ServeConfig): Map<string, AlarmPolicies | undefined> {
+  return new Map(
+    Array.from(namedAlarms, ([prefix, alarms]) => {
+      const declared = alarms.map((alarm) => ({ timeoutMs: Math.ceil(alarmTimeout), ...alarm }));
+      return [prefix, alarmPoliciesOf(`--named-alarms ${prefix}`, declared)];
+    }),
+  );
+}
+
 /** Throws `invalid_argument` if the flag names a prefix whose steps do not go to `--on-key`. */
 function checkPrefixes(
   config: ServeConfig,
-  flag: "stateVersion" | "alarmLimit",
+  flag: "stateVersion" | "alarmLimit" | "namedAlarms",
   setting: string,
 ): void {
   for (const prefix of config[flag].keys()) {

@@ -1,4 +1,5 @@
 import type { ActorParameter, CallArguments, MethodArguments } from "./actor-parameters.ts";
+import type { ClusterMember } from "./cluster-member.ts";
 import type { KeyState, KeyStep } from "./key-states.ts";
 
 /**
@@ -10,8 +11,13 @@ export type ActorMethod<
   Parameters extends readonly ActorParameter[],
   Result,
   Received = Reply<Awaited<Result>>,
+  AlarmName extends string = string,
 > = {
-  (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
+  (
+    state: State,
+    step: KeyStep<ClusterMember, AlarmName>,
+    ...args: MethodArguments<Parameters>
+  ): Result;
   readonly parameters: Parameters;
   readonly result?: ActorParameter | undefined;
   /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
@@ -19,23 +25,24 @@ export type ActorMethod<
 };
 
 /** JSON has no undefined, so a method that returns nothing replies with null. */
-type Reply<Result> = Result extends void ? null : Result;
+export type Reply<Result> = Result extends void ? null : Result;
 
 /** The methods of an actor, by name. */
-export interface ActorMethods<State> {
+export interface ActorMethods<State, AlarmName extends string = string> {
   readonly [name: string]: {
     // biome-ignore lint/suspicious/noExplicitAny: each method has its own parameters
-    (state: State, step: KeyStep, ...args: any): unknown;
+    (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
     readonly parameters: readonly ActorParameter[];
     readonly result?: ActorParameter | undefined;
   };
 }
 
-/** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
-export interface Actor<State extends object, Methods = ActorMethods<State>> extends Omit<
-  KeyState<State>,
-  "onMessage"
-> {
+/** A kind of actor, as `actor` declares it. Each id has a state and alarms, and runs one method at a time. */
+export interface Actor<
+  State extends object,
+  Methods = ActorMethods<State>,
+  AlarmName extends string = string,
+> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
   /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
   readonly prefix: string;
   /** The methods that callers can use, each declared with `method`. */

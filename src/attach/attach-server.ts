@@ -148,7 +148,11 @@ export class AttachServer {
       shardLockPrefix: sharding === undefined ? "" : new ShardRowNames(lockName).shardPrefix,
       maxMessageBytes: limits?.maxMessageBytes ?? MAX_MESSAGE_BYTES,
       relaysStreams: true,
-      ...(request.stateHandlers !== undefined && { runsSteps: true, checksStateVersions: true }),
+      ...(request.stateHandlers !== undefined && {
+        runsSteps: true,
+        checksStateVersions: true,
+        runsNamedAlarms: true,
+      }),
     };
   }
 

@@ -96,10 +96,11 @@ export class MessageRelay {
     this.#toStateHandler = {
       ...this.#toOwner,
       handler: "actors or keyStates for the key's prefix",
-      handles: ({ stateHandlers }, { fields: { step } }) =>
-        step?.isAlarm === true
-          ? stateHandlers.alarmTimeoutMs(step.prefix ?? "") !== null
-          : stateHandlers.has(step?.prefix ?? ""),
+      handles({ stateHandlers }, { fields: { step: { prefix = "", isAlarm, alarmName } = {} } }) {
+        if (alarmName !== undefined)
+          return stateHandlers.namedAlarms(prefix)?.has(alarmName) === true;
+        return isAlarm ? stateHandlers.alarmTimeoutMs(prefix) !== null : stateHandlers.has(prefix);
+      },
     };
   }
 
@@ -190,7 +191,7 @@ export class MessageRelay {
           continue;
         }
         this.#checkAbandoned(to, message, grant.attachment);
-        checkStateVersion(message, grant.attachment);
+        checkStepFits(message, grant.attachment);
         const deliver = () =>
           message.fields.step?.isAlarm === true
             ? this.#deliverAlarm(message, grant)
@@ -342,8 +343,11 @@ export class MessageRelay {
   }
 }
 
-/** Throws `no_handler`. A step that has waited goes to a process whose version `StateVersions` could not know. */
-function checkStateVersion(
+/**
+ * A step that has waited goes to a process that was unknown at its load. Throws `no_handler` for a newer state. Throws
+ * `moved` if the step lacks the key's named alarms, so it begins again.
+ */
+function checkStepFits(
   { fields: { key = "", step } }: OutgoingMessage,
   { stateHandlers }: Attachment,
 ): void {
@@ -351,6 +355,8 @@ function checkStateVersion(
   const stored = versionOfState(step.state);
   const version = stateHandlers.versionOf(step.prefix ?? "") ?? 1;
   if (stored > version) throw newerStateError(key, stored, version);
+  if (step.namedAlarms === undefined && stateHandlers.namedAlarms(step.prefix ?? "") !== undefined)
+    throw new HedgerowError("moved", "sendToOwner: another process has got the key: try again");
 }
 
 /** The `Rejected` of a process's result, or the error of its invalid code. */

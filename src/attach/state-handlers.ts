@@ -1,7 +1,8 @@
-import { DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
+import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
 import { usageError } from "../errors.ts";
 import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
+import { alarmPoliciesOf } from "../portable/alarm-policies.ts";
 import { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
 
 /** A process's handlers of states, as it has named them in `Attach`. */
@@ -13,6 +14,7 @@ export class ProcessStateHandlers {
   readonly #alarmTimeoutsMs = new Map<string, number | null>();
   readonly #versions = new Map<string, number>();
   readonly #alarmLimits = new Map<string, number>();
+  readonly #namedAlarms = new Map<string, AlarmPolicies | undefined>();
 
   /** Throws `invalid_argument`. */
   constructor(handlers: readonly StateHandler[]) {
@@ -22,6 +24,7 @@ export class ProcessStateHandlers {
       alarmTimeoutMs,
       version,
       maxConcurrentAlarms = 0,
+      namedAlarms,
     } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
       const name = JSON.stringify(prefix);
@@ -30,6 +33,10 @@ export class ProcessStateHandlers {
       const timeoutMs = Math.min(alarmTimeoutMs || DEFAULT_ALARM_TIMEOUT_MS, MAX_ALARM_TIMEOUT_MS);
       this.#alarmTimeoutsMs.set(prefix, handlesAlarm ? timeoutMs : null);
       this.#versions.set(prefix, version || 1);
+      this.#namedAlarms.set(
+        prefix,
+        alarmPoliciesOf(`attach: ${name}.named_alarms`, namedAlarms?.handlers ?? []),
+      );
       if (maxConcurrentAlarms > 0)
         this.#alarmLimits.set(prefix, Math.min(maxConcurrentAlarms, MAX_CONCURRENT_ALARMS));
     }
@@ -53,6 +60,10 @@ export class ProcessStateHandlers {
   /** undefined: the default. */
   maxConcurrentAlarms(prefix: string): number | undefined {
     return this.#alarmLimits.get(prefix);
+  }
+
+  namedAlarms(prefix: string): AlarmPolicies | undefined {
+    return this.#namedAlarms.get(prefix);
   }
 
   /** null if no handler takes the prefix's alarms. */

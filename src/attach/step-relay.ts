@@ -1,7 +1,7 @@
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
-import type { StepOutcome, StepRequest, StepRunner } from "../api/step-runner.ts";
+import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import type { Grants } from "./grants.ts";
 import type { MessageRelay } from "./message-relay.ts";
@@ -33,6 +33,10 @@ export class StepRelay implements StepRunner {
     return owner?.outbox.hasStream === true ? owner.stateHandlers.alarmTimeoutMs(prefix) : null;
   }
 
+  namedAlarms(prefix: string): AlarmPolicies | undefined {
+    return this.grants.activeOwner?.stateHandlers.namedAlarms(prefix);
+  }
+
   maxConcurrentAlarms(prefix: string): number | undefined {
     return this.grants.activeOwner?.stateHandlers.maxConcurrentAlarms(prefix);
   }
@@ -42,15 +46,19 @@ export class StepRelay implements StepRunner {
   }
 
   async run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome> {
-    const { prefix, state, data, alarmAt, timeMs } = request;
+    const { prefix, state, data, alarmName, alarmAt, namedAlarmTimes, timeMs } = request;
     const { value: reply, change } = await this.relay.deliverStep(data ?? NO_MESSAGE, context, {
       prefix,
       isAlarm: data === null,
       ...(timeMs !== undefined && { timeMs }),
       ...(state !== null && { state }),
       ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),
+      ...(alarmName !== undefined && { alarmName }),
+      ...(namedAlarmTimes && {
+        namedAlarms: { times: Array.from(namedAlarmTimes, ([name, atMs]) => ({ name, atMs })) },
+      }),
     });
-    if (change !== undefined) return { ...change, reply };
+    if (change !== undefined) return { ...change, namedAlarms: change.namedAlarms?.changes, reply };
     const problem = "the attached process has replied to a step without a change";
     throw new HedgerowError("handler_failed", `${problem}: give one, even if it is empty`);
   }

@@ -169,7 +169,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
     },
   },
   alarms: {
-    summary: "count the alarms of each state prefix, and list the late and failed ones",
+    summary: "count the alarms of each state prefix, and list the retrying, late and failed ones",
     load: () => import("./alarms/list.ts"),
     commands: {
       list: {
@@ -177,7 +177,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
         load: () => import("./alarms/list.ts"),
       },
       retry: {
-        summary: "run the failed alarms of a prefix again, with new attempts",
+        summary: "run the failed and retrying alarms of a prefix now",
         load: () => import("./alarms/retry.ts"),
       },
     },

@@ -57,7 +57,7 @@ export type { ActorParameter } from "../api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors } from "../api/actors.ts";
 export { actor, method } from "../portable/actor.ts";
 export { Integer } from "../portable/actor-arguments.ts";
-export type { KeyState, KeyStates, KeyStep } from "../api/key-states.ts";
+export type { AlarmHandler, KeyState, KeyStates, KeyStep, NamedAlarm } from "../api/key-states.ts";
 export { keyState } from "../portable/key-state.ts";
 export type { LeaderTerm } from "../api/leader.ts";
 export type { MemberInfo, MembersObserver, ObserveOptions, PeerStateName } from "../api/members.ts";

@@ -151,13 +151,14 @@ function openParts(options: StoredLogOptions, commits: CommitObservers): LogPart
     random: options.runtime.random,
     format,
     logClock,
-    hasState: (key) => options.statePrefixes.prefixOf(key) !== null,
+    alarmRootsOf: (key) => options.statePrefixes.alarmRootsOf(key),
     onCommit: (token, rows, timestamps) => {
       reader.committed(
         token,
         rows.map(({ key }) => key),
       );
       expiry.committed(rows, timestamps);
+      options.statePrefixes.nameless.committed(rows);
       if (timestamps !== null) commits.committed(rows, timestamps);
     },
     onKeyFailure: (error) => warner.warn(error.code, "cannot write a key", errorFields(error)),

@@ -5,7 +5,8 @@ import type {
   MethodArguments,
   ValueOf,
 } from "../api/actor-parameters.ts";
-import type { Actor, ActorMethod, ActorMethods } from "../api/actors.ts";
+import type { Actor, ActorMethod, ActorMethods, Reply } from "../api/actors.ts";
+import type { ClusterMember } from "../api/cluster-member.ts";
 import type { KeyStep } from "../api/key-states.ts";
 import type { PlainJson } from "../api/plain-json.ts";
 import { usageError } from "../errors.ts";
@@ -57,10 +58,11 @@ type JsonParameters<Parameters extends readonly unknown[]> =
  */
 export function actor<
   State extends object,
-  Methods extends ActorMethods<State> & WithoutReservedNames,
->(declaration: Actor<State, Methods> & JsonState<State>): Actor<State, Methods> {
+  Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames,
+  AlarmName extends string = string,
+>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods> {
   checkedActor("actor", declaration);
-  return declaration;
+  return declaration as Actor<State, Methods>;
 }
 
 /**
@@ -79,11 +81,20 @@ export function actor<
  *   methods: { add: method([String], (guests, _step, name) => guests.names.push(name)) },
  * });
  */
-export function method<State, const Parameters extends readonly ActorParameter[], Result>(
+export function method<
+  State,
+  const Parameters extends readonly ActorParameter[],
+  Result,
+  AlarmName extends string = string,
+>(
   parameters: Parameters & NoInfer<JsonParameters<Parameters>>,
-  run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) &
+  run: ((
+    state: State,
+    step: KeyStep<ClusterMember, AlarmName>,
+    ...args: MethodArguments<Parameters>
+  ) => Result) &
     NoInfer<JsonResult<Result>>,
-): ActorMethod<State, Parameters, Result>;
+): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName>;
 /**
  * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
  * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
@@ -96,19 +107,21 @@ export function method<
   State,
   const Parameters extends readonly ActorParameter[],
   Result extends ActorParameter,
+  AlarmName extends string = string,
 >(
   parameters: Parameters & NoInfer<JsonParameters<Parameters>>,
   result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>,
   run: (
     state: State,
-    step: KeyStep,
+    step: KeyStep<ClusterMember, AlarmName>,
     ...args: MethodArguments<Parameters>
   ) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>,
 ): ActorMethod<
   State,
   Parameters,
   ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>,
-  ValueOf<Result, "output">
+  ValueOf<Result, "output">,
+  AlarmName
 >;
 /**
  * Declares a method without parameters.
@@ -116,9 +129,10 @@ export function method<
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
-export function method<State, Result>(
-  run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>,
-): ActorMethod<State, [], Result>;
+export function method<State, Result, AlarmName extends string = string>(
+  run: ((state: State, step: KeyStep<ClusterMember, AlarmName>) => Result) &
+    NoInfer<JsonResult<Result>>,
+): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName>;
 export function method(...given: unknown[]): unknown {
   const run = given.pop();
   const [parameters, result] = given.length === 0 ? [[]] : given;

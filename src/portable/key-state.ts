@@ -21,8 +21,10 @@ import type { KeyState } from "../api/key-states.ts";
  *   onAlarm: (_counter, step) => step.delete(),
  * });
  */
-export function keyState<State extends object, Node = ClusterMember>(
-  handlers: KeyState<State, Node>,
-): KeyState<State, Node> {
-  return handlers;
+export function keyState<
+  State extends object,
+  Node = ClusterMember,
+  AlarmName extends string = string,
+>(handlers: KeyState<State, Node, AlarmName>): KeyState<State, Node> {
+  return handlers as KeyState<State, Node>;
 }

@@ -1,5 +1,5 @@
 // Take the client's public names only from its entry, which stays outside this file's bundle. Its step code is not public.
-import type { StepOutcome } from "../api/step-runner.ts";
+import type { AlarmChange, StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../client/node.ts";
 import { errorFields, isRejected, messageOf } from "../errors.ts";
 import { checkBytes, MAX_MESSAGE_BYTES } from "../limits.ts";
@@ -20,7 +20,11 @@ export interface MemoryKeyOptions {
   readonly node: unknown;
 }
 
+/** The name of the alarm without a name. */
+const PLAIN = "";
+
 interface MemoryAlarm {
+  readonly name: string;
   readonly inMs: number;
   /** By the key's clock. */
   readonly at: number;
@@ -32,7 +36,7 @@ interface MemoryAlarm {
 /** Does the owner's part of each step, for `offlineKey` and `offlineActor`. */
 export class MemoryKey {
   stored: string | null;
-  alarm: MemoryAlarm | null = null;
+  readonly #alarms = new Map<string, MemoryAlarm>();
   readonly #runner: KeyStateRunner;
   #lastStep: Promise<unknown> = Promise.resolve();
 
@@ -46,36 +50,59 @@ export class MemoryKey {
     });
   }
 
+  alarmOf(name = PLAIN): MemoryAlarm | null {
+    return this.#alarms.get(name) ?? null;
+  }
+
+  /** Throws `TypeError` for an undeclared name, which a test would otherwise take for a missing alarm. */
+  alarmTimeOf(name: string): Date | null {
+    if (this.options.keyState.namedAlarms?.has(name) !== true)
+      throw new TypeError(`alarmTimeOf: no alarm has the name ${JSON.stringify(name)}: correct it`);
+    const alarm = this.alarmOf(name);
+    return alarm && new Date(alarm.at);
+  }
+
   /** A copy of the stored state, or of the initial state. */
   decode(): object {
     return this.options.keyState.json.decode(this.options.key, this.stored);
   }
 
-  /** With "due alarm first", one attempt of a due alarm precedes the message, which never gets that attempt's error. */
+  /** With "due alarm first", one attempt of each due alarm precedes the message, which never gets their errors. */
   async send(data: Uint8Array, order: "due alarm first" | "ignore alarm"): Promise<Uint8Array> {
     const { key, clock } = this.options;
     checkBytes("message", data, MAX_MESSAGE_BYTES);
     return await this.#inTurn(async () => {
-      if (order === "due alarm first" && this.alarm !== null && this.alarm.at <= clock.nowMs()) {
-        await this.#ring(this.alarm).catch((error: unknown) =>
+      const dueBy = order === "due alarm first" ? clock.nowMs() : -Infinity;
+      for (const { name } of this.#inOrder().filter(({ at }) => at <= dueBy)) {
+        const alarm = this.alarmOf(name); // an earlier alarm may have changed it
+        if (alarm === null || alarm.at > clock.nowMs()) continue;
+        await this.#ring(alarm).catch((error: unknown) =>
           stderrLogger.warn("a due alarm has failed", { key, ...errorFields(error) }),
         );
       }
-      return await this.#step(data, 1);
+      return await this.#step(data, null);
     });
   }
 
-  ringAlarm(): Promise<void> {
+  /** Fires the alarm with this name, or else the first. */
+  ringAlarm(name?: string): Promise<void> {
     return this.#inTurn(async () => {
-      if (this.alarm !== null) return await this.#ring(this.alarm);
-      const problem = `the key ${JSON.stringify(this.options.key)} has no alarm`;
+      const alarm = name === undefined ? this.#inOrder()[0] : this.alarmOf(name);
+      if (alarm) return await this.#ring(alarm);
+      const named = name === undefined ? "" : ` ${JSON.stringify(name)}`;
+      const problem = `the key ${JSON.stringify(this.options.key)} has no alarm${named}`;
       throw new HedgerowError("not_found", `${problem}: send a message that sets one`);
     });
   }
 
   async #ring(alarm: MemoryAlarm): Promise<void> {
     this.options.clock.reach(alarm.at);
-    await this.#step(null, ++alarm.attempts);
+    alarm.attempts++;
+    await this.#step(null, alarm);
+  }
+
+  #inOrder(): MemoryAlarm[] {
+    return [...this.#alarms.values()].sort((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
   }
 
   #inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
@@ -84,15 +111,24 @@ export class MemoryKey {
     return result;
   }
 
-  async #step(data: Uint8Array | null, attempt: number): Promise<Uint8Array> {
+  async #step(data: Uint8Array | null, firing: MemoryAlarm | null): Promise<Uint8Array> {
     const { prefix, key, clock } = this.options;
-    const alarmAt = this.alarm?.shownAt ?? null;
-    const request = { prefix, state: this.stored, data, alarmAt, timeMs: clock.nowMs() };
+    const named = this.#inOrder().filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
+    const request = {
+      prefix,
+      state: this.stored,
+      data,
+      alarmName: firing?.name || undefined,
+      alarmAt: this.alarmOf()?.shownAt ?? null,
+      namedAlarmTimes: new Map(named.map(({ name, shownAt }) => [name, shownAt])),
+      timeMs: clock.nowMs(),
+    };
+    const attempt = firing?.attempts ?? 1;
     const { signal } = new AbortController();
     try {
       const outcome = await this.#runner.run(request, { key, attempt, signal });
       checkBytes("reply", outcome.reply, MAX_MESSAGE_BYTES);
-      if (data === null) this.alarm = null;
+      if (firing !== null) this.#alarms.delete(firing.name);
       this.#commit(outcome);
       return outcome.reply;
     } catch (cause) {
@@ -111,13 +147,27 @@ export class MemoryKey {
     return versionOfFields(stored) > this.options.keyState.json.version;
   }
 
-  #commit({ state, alarmInMs: inMs, alarmAtMs, cancelAlarm, delete: deletes }: StepOutcome): void {
+  #commit(outcome: StepOutcome): void {
+    this.stored = outcome.delete ? null : (outcome.state ?? this.stored);
+    if (outcome.delete) this.#alarms.clear();
+    this.#changeAlarm(PLAIN, outcome);
+    for (const change of outcome.namedAlarms ?? []) this.#changeAlarm(change.name, change);
+  }
+
+  /** As on a node, a due time keeps the count of a named alarm's attempts. */
+  #changeAlarm(name: string, { alarmInMs: inMs, alarmAtMs, cancelAlarm }: AlarmChange): void {
     const { clock } = this.options;
-    this.stored = deletes ? null : (state ?? this.stored);
-    if (inMs !== undefined) {
-      const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
-      this.alarm = { inMs, at, shownAt: alarmAtMs ?? clock.shownMs() + inMs, attempts: 0 };
-    } else if (deletes || cancelAlarm) this.alarm = null;
+    if (cancelAlarm) this.#alarms.delete(name);
+    if (inMs === undefined) return;
+    const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
+    const attempts = name !== PLAIN && inMs === 0 ? (this.alarmOf(name)?.attempts ?? 0) : 0;
+    this.#alarms.set(name, {
+      name,
+      inMs,
+      at,
+      shownAt: alarmAtMs ?? clock.shownMs() + inMs,
+      attempts,
+    });
   }
 }
 

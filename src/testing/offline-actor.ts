@@ -27,7 +27,7 @@ export interface OfflineActorOptions<State> {
 
 /** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
 export interface OfflineActor<State, Methods> {
-  /** The actor's methods, with a caller's results and errors. As on a node, a call first fires a due alarm. */
+  /** The actor's methods, with a caller's results and errors. As on a node, a call first fires the due alarms. */
   readonly call: ActorCalls<Methods>;
   /** A copy of the state; the initial state if none is stored. */
   readonly state: State;
@@ -45,13 +45,20 @@ export interface OfflineActor<State, Methods> {
    */
   advance(ms: number): void;
   /**
-   * Moves the time to that of the alarm, if that is later, and runs `onAlarm`. Throws `not_found` without an alarm. After
+   * Fires the first alarm, or that of `name`, and moves the time forward to it. Throws `not_found` without an alarm. After
    * `handler_failed` the alarm stays.
    *
    * @example
    * await auction.ringAlarm();
    */
-  ringAlarm(): Promise<void>;
+  ringAlarm(name?: string): Promise<void>;
+  /**
+   * Time of a pending named alarm; null if there is none.
+   *
+   * @example
+   * console.log(auction.alarmTimeOf("remind"));
+   */
+  alarmTimeOf(name: string): Date | null;
 }
 
 /**
@@ -87,7 +94,8 @@ export function offlineActor<State extends object, Methods>(
       return memory.stored;
     },
     get alarmTime() {
-      return memory.alarm && new Date(memory.alarm.at);
+      const alarm = memory.alarmOf();
+      return alarm && new Date(alarm.at);
     },
     get time() {
       return new Date(clock.nowMs());
@@ -96,7 +104,8 @@ export function offlineActor<State extends object, Methods>(
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
-    ringAlarm: () => memory.ringAlarm(),
+    ringAlarm: (name) => memory.ringAlarm(name),
+    alarmTimeOf: (name) => memory.alarmTimeOf(name),
   };
 }
 

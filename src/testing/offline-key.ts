@@ -40,13 +40,20 @@ export interface OfflineKey<State extends object> {
    */
   send(data: Bytes): Promise<Uint8Array>;
   /**
-   * Runs `onAlarm`, and stores its changes. Throws `not_found` without an alarm. After `handler_failed` the alarm stays, and
-   * the next call is its next attempt.
+   * Fires the first alarm, or that of `name`, and stores its changes. Throws `not_found` without an alarm. After
+   * `handler_failed` the alarm stays, and the next call is its next attempt.
    *
    * @example
    * await game.ringAlarm();
    */
-  ringAlarm(): Promise<void>;
+  ringAlarm(name?: string): Promise<void>;
+  /**
+   * Time of a pending named alarm; null if there is none.
+   *
+   * @example
+   * console.log(game.alarmTimeOf("forfeit"));
+   */
+  alarmTimeOf(name: string): Date | null;
 }
 
 /**
@@ -83,7 +90,7 @@ export function offlineKey<State extends object, Node>(
       return memory.stored === null ? null : (memory.decode() as State);
     },
     get alarmInMs() {
-      return memory.alarm?.inMs ?? null;
+      return memory.alarmOf()?.inMs ?? null;
     },
     get time() {
       return new Date(clock.nowMs());
@@ -97,6 +104,7 @@ export function offlineKey<State extends object, Node>(
       const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
       return await memory.send(bytes, "ignore alarm");
     },
-    ringAlarm: () => memory.ringAlarm(),
+    ringAlarm: (name) => memory.ringAlarm(name),
+    alarmTimeOf: (name) => memory.alarmTimeOf(name),
   };
 }

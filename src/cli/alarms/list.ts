@@ -33,9 +33,19 @@ export default command({
         verbatim: true,
         help: "list only the alarms of keys with this prefix; empty: all",
       },
+      retrying: {
+        ...values.SWITCH,
+        help: "list the pending alarms that have failed twice or more",
+      },
       late: { ...values.SWITCH, help: "list the alarms that have been due for over 10s" },
-      failed: { ...values.SWITCH, help: "list the alarms that ring no more until a retry" },
-      pending: { ...values.SWITCH, help: "list the alarms that will ring, including late ones" },
+      failed: {
+        ...values.SWITCH,
+        help: "list the alarms that ring no more until a retry, or have failed ten times",
+      },
+      pending: {
+        ...values.SWITCH,
+        help: "list the alarms that will ring, including retrying and late ones",
+      },
     }),
     ...BULK_CLIENT_FLAGS,
     ...JSON_FLAG,
@@ -49,8 +59,8 @@ export default command({
         prefixes.length === 0
           ? { prefixes: [], partial: false }
           : await readCounts(context, client, prefix);
-      const phases = phasesOf(config);
-      const pages = readAlarms(client, prefix, phases);
+      const selection = selectionOf(config);
+      const pages = readAlarms(client, prefix, selection);
       if (json) {
         printJson(stdout, {
           prefixes: counts?.prefixes.map(alarmCountsJson) ?? null,
@@ -64,20 +74,32 @@ export default command({
         if (causes.length > 0) stdout.write(`${table(causes.map((line) => [line]))}\n`);
         if (counts?.partial)
           stderr.write("the counts are estimates: the leader does not have all alarms in memory\n");
-        const none = `no alarm is ${phases.map(alarmPhaseName).join(" or ")}`;
+        const names = [
+          ...(selection.retrying ? ["retrying"] : []),
+          ...selection.phases.map(alarmPhaseName),
+        ];
+        const none = `no alarm is ${names.join(" or ")}`;
         await printPages(context, cellsOf(pages), { json, columns: ALARM_COLUMNS, none });
       }
       return counts === null ? 1 : 0;
     }),
 });
 
-function phasesOf(flags: Readonly<Record<"pending" | "late" | "failed", boolean>>): AlarmPhase[] {
-  const chosen = [
+interface Selection {
+  readonly phases: AlarmPhase[];
+  readonly retrying: boolean;
+}
+
+function selectionOf(
+  flags: Readonly<Record<"pending" | "retrying" | "late" | "failed", boolean>>,
+): Selection {
+  const phases = [
     ...(flags.pending ? [AlarmPhase.PENDING] : []),
     ...(flags.pending || flags.late ? [AlarmPhase.LATE] : []),
     ...(flags.failed ? [AlarmPhase.FAILED] : []),
   ];
-  return chosen.length > 0 ? chosen : [AlarmPhase.LATE, AlarmPhase.FAILED];
+  if (phases.length > 0 || flags.retrying) return { phases, retrying: flags.retrying };
+  return { phases: [AlarmPhase.LATE, AlarmPhase.FAILED], retrying: true };
 }
 
 /**
@@ -103,12 +125,13 @@ async function readCounts(
 async function* readAlarms(
   client: HedgerowClient,
   prefix: string,
-  phases: AlarmPhase[],
+  { phases, retrying }: Selection,
 ): AsyncGenerator<AlarmStatus[]> {
   let after = "";
   do {
-    const page = await client.alarms({ prefix, phases, after, limit: PAGE_ALARMS });
-    yield page.alarms;
+    const page = await client.alarms({ prefix, phases, retrying, after, limit: PAGE_ALARMS });
+    // Without phases, a node before 0.8.0 returns all alarms.
+    yield phases.length > 0 ? page.alarms : page.alarms.filter((alarm) => alarm.retrying);
     after = page.next;
   } while (after !== "");
 }

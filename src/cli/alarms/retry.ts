@@ -24,11 +24,9 @@ export default command({
     if (config.json) printJson(context.stdout, { retried });
     else if (retried === 0)
       context.stderr.write(
-        `no key that begins with ${JSON.stringify(prefix)} has a failed alarm\n`,
+        `no key that begins with ${JSON.stringify(prefix)} has an alarm to retry\n`,
       );
     else
-      context.stdout.write(
-        `${retried} failed ${retried === 1 ? "alarm is" : "alarms are"} due again\n`,
-      );
+      context.stdout.write(`${retried} ${retried === 1 ? "alarm is" : "alarms are"} due again\n`);
   },
 });

@@ -1,12 +1,14 @@
-import { HedgerowError } from "../../errors.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
 import type {
   AlarmCountsResponse,
+  AlarmStatus,
   MemberStatus,
   PrefixAlarms,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
 import { lateCauseLines } from "../alarms/alarm-output.ts";
 import type { HedgerowClient } from "../client.ts";
+import { timeJson } from "../schedules/run-output.ts";
 
 /** Short, since the checks of store and leader already explain why a node does not respond. */
 const CALL = { timeoutMs: 2_000 };
@@ -15,7 +17,7 @@ type Member = Pick<MemberStatus, "address" | "release" | "passive">;
 
 /** Checks that alarms ring. A cluster without state prefixes has no findings. `leader`: its address, or empty. */
 export async function checkAlarms(
-  client: Pick<HedgerowClient, "statePrefixes" | "alarmCounts">,
+  client: Pick<HedgerowClient, "statePrefixes" | "alarmCounts" | "alarms">,
   members: readonly Member[],
   leader: string,
 ): Promise<Finding[]> {
@@ -32,9 +34,10 @@ export async function checkAlarms(
     const problem = `the leader ${leader} has a release before 0.6.0, so no alarm rings`;
     return [failed("alarms", problem, "update that node"), ...owners];
   }
-  const counted = await client
-    .alarmCounts({}, CALL)
-    .then(checkCounts, (error: unknown) => [failedBy("alarms", error)]);
+  const counted = await client.alarmCounts({}, CALL).then(
+    async (counts) => [...checkCounts(counts), ...(await checkRetries(client, counts))],
+    (error: unknown) => [failedBy("alarms", error)],
+  );
   return [...owners, ...counted];
 }
 
@@ -59,6 +62,31 @@ function checkCounts({ prefixes, partial }: AlarmCountsResponse): Finding[] {
   }
   const pending = prefixes.reduce((sum, each) => sum + each.pending, 0);
   return [passed("alarms", `${pending} pending, none late or failed`)];
+}
+
+/** A warning for each prefix with retrying alarms, with the first of them. They may still succeed. */
+function checkRetries(
+  client: Pick<HedgerowClient, "alarms">,
+  { prefixes }: AlarmCountsResponse,
+): Promise<Finding[]> {
+  const troubled = prefixes.filter(({ retrying = 0 }) => retrying > 0);
+  return Promise.all(
+    troubled.map(async ({ prefix, retrying }) => {
+      const example = await client.alarms({ prefix, retrying: true, limit: 1 }, CALL).then(
+        ({ alarms }) => exampleOf(alarms.find((alarm) => alarm.retrying)),
+        (error: unknown) => ` (not listed: ${messageOf(error)})`,
+      );
+      const fix = `see "hedgerow alarms", and after the repair run "hedgerow alarms retry ${prefix}"`;
+      return passed("alarms", `warning: ${retrying} retrying under ${prefix}${example}: ${fix}`);
+    }),
+  );
+}
+
+function exampleOf(alarm: AlarmStatus | undefined): string {
+  if (alarm === undefined) return "";
+  const { key, name, time, attempts, error } = alarm;
+  const named = name ? `the alarm ${JSON.stringify(name)} of ` : "";
+  return `, such as ${named}${JSON.stringify(key)} (${attempts} attempts, the next at ${timeJson(time)}, last error ${JSON.stringify(error)})`;
 }
 
 function problemsOf(counts: PrefixAlarms): Finding[] {

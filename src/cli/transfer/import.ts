@@ -1,5 +1,5 @@
 import { HedgerowError, usageError } from "../../errors.ts";
-import { ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
+import { ALARM_ROOTS } from "../../keys/read/prefix-rules.ts";
 import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
@@ -63,8 +63,8 @@ export default command({
       if (warning !== null) await progress.remark(warning);
       using journal = new ImportJournal(client, id, replace);
       const isActorKey = (key: string) =>
-        [ALARM_ROWS, ...(prefixes ?? [])].some((prefix) => key.startsWith(prefix)) ||
-        spool.has(ALARM_ROWS + key);
+        [...ALARM_ROOTS, ...(prefixes ?? [])].some((prefix) => key.startsWith(prefix)) ||
+        ALARM_ROOTS.some((root) => spool.has(root + key));
       const options = { client, replace, dryRun, now, progress, journal, isActorKey };
       const importer = new KeyImporter(options);
       try {
@@ -94,11 +94,12 @@ export default command({
 function silentAlarmsWarning(prefixes: readonly string[] | null, spool: KeySpool): string | null {
   let first: string | undefined;
   let count = 0;
-  for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: ALARM_ROWS })) {
-    for (const key of batch.map((alarm) => alarm.key.slice(ALARM_ROWS.length))) {
-      if (prefixes?.some((prefix) => key.startsWith(prefix))) continue;
-      first ??= key;
-      count++;
+  for (const root of ALARM_ROOTS) {
+    for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: root })) {
+      const keys = batch.map((alarm) => alarm.key.slice(root.length));
+      const silent = keys.filter((key) => !prefixes?.some((prefix) => key.startsWith(prefix)));
+      first ??= silent[0];
+      count += silent.length;
     }
   }
   if (first === undefined) return null;

@@ -154,6 +154,9 @@ function ignoredOptionOf(
     return "the node is older than 0.7.0, and relays no streams";
   if (steps === undefined) return null;
   if (node.runsSteps !== true) return "the node is older than 0.6.0, and runs no keyStates";
+  const hasNames = steps.prefixes.some((prefix) => steps.namedAlarms(prefix) !== undefined);
+  if (hasNames && node.runsNamedAlarms !== true)
+    return "the node is older than 0.8.0, and runs no named alarms";
   if (node.checksStateVersions === true) return null;
   if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))
     return "the node is older than 0.7.0, and checks no versions of states";
@@ -166,12 +169,18 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
   const handlers = steps.prefixes.map((prefix) => {
     const version = steps.versionOf(prefix) ?? 1;
     const timeoutMs = steps.alarmTimeoutMs(prefix);
+    const named = Array.from(steps.namedAlarms(prefix) ?? [], ([name, { attempts, ...times }]) => ({
+      name,
+      ...(attempts !== Infinity && { attempts }),
+      ...times,
+    }));
     return {
       prefix,
       handlesAlarm: timeoutMs !== null,
       alarmTimeoutMs: timeoutMs ?? 0,
       version: version === 1 ? 0 : version, // 0 means 1
       maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
+      ...(named.length > 0 && { namedAlarms: { handlers: named } }),
     };
   });
   return { handlers };

@@ -1,3 +1,4 @@
+import { create } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { Handler } from "../../api/handlers.ts";
 import type { LeaderTerm } from "../../api/leader.ts";
@@ -7,7 +8,12 @@ import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
 import { messageOf, type Rejected, rejectionIn } from "../../errors.ts";
-import { type Delivery, DeliveryKind, type StepInput } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  type Delivery,
+  DeliveryKind,
+  NamedAlarmChangesSchema,
+  type StepInput,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
@@ -29,7 +35,7 @@ const MAX_FAILURE_CHARACTERS = 500;
 /** The option `keyStates` of `attach`. */
 export type MemberSteps = Pick<
   KeyStateRunner,
-  "prefixes" | "versionOf" | "alarmTimeoutMs" | "maxConcurrentAlarms" | "run"
+  "prefixes" | "versionOf" | "alarmTimeoutMs" | "namedAlarms" | "maxConcurrentAlarms" | "run"
 >;
 
 /** The handlers of `attach`, with contexts that lack `node`. */
@@ -180,7 +186,12 @@ export class DeliveryRunner {
     const { kind, key, id, step, stream } = delivery;
     const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
     const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
-    const fields = { handler: stepHandler ?? names[kind], ...(key && { key }), id };
+    const fields = {
+      handler: stepHandler ?? names[kind],
+      ...(key && { key }),
+      ...(step?.alarmName && { alarm: step.alarmName }),
+      id,
+    };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
 
@@ -205,22 +216,45 @@ function isWanted({ delivery: { kind, step, stream }, operation }: OpenDelivery)
 }
 
 function stepRequestOf(
-  { prefix, state, isAlarm, alarmTime, timeMs }: StepInput,
+  { prefix, state, isAlarm, alarmName, alarmTime, namedAlarms, timeMs }: StepInput,
   data: Uint8Array,
 ): StepRequest {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
-  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt, timeMs };
+  const namedAlarmTimes =
+    namedAlarms && new Map(namedAlarms.times.map(({ name, atMs }) => [name, atMs]));
+  return {
+    prefix,
+    state: state ?? null,
+    data: isAlarm ? null : data,
+    alarmName,
+    alarmAt,
+    namedAlarmTimes,
+    timeMs,
+  };
 }
 
 /** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
 function stepResult(
   { grant, operation, maxReplyBytes }: OpenDelivery,
-  { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }: StepOutcome,
+  outcome: StepOutcome,
 ): HandlerResult {
   const reason: unknown = grant?.signal.aborted ? grant.signal.reason : operation.ended;
   if (reason !== null)
     return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
-  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, delete: deletes };
+  const {
+    reply,
+    state,
+    alarmInMs,
+    alarmAtMs,
+    cancelAlarm = false,
+    delete: deletes = false,
+  } = outcome;
+  const changes = outcome.namedAlarms?.map((each) => ({
+    ...each,
+    cancelAlarm: each.cancelAlarm ?? false,
+  }));
+  const namedAlarms = changes && create(NamedAlarmChangesSchema, { changes });
+  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
   return { ...replyResult(reply, maxReplyBytes), change };
 }
 

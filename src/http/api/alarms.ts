@@ -26,8 +26,8 @@ export function alarmRoutes(
 ): PeerRoute[] {
   return [
     serve(method.alarmCounts, async (_, call) => (await parts.alarms?.count(call)) ?? {}),
-    serve(method.alarms, async ({ prefix, phases, after, limit }, call) => {
-      const query = { prefix, after, limit, phases: phases.map(phaseFromWire) };
+    serve(method.alarms, async ({ prefix, phases, retrying, after, limit }, call) => {
+      const query = { prefix, after, limit, retrying, phases: phases.map(phaseFromWire) };
       if (parts.alarms === null) return {};
       const { alarms, next } = await parts.alarms.admin.list(query, call);
       return { alarms: alarms.map(alarmToWire), next };

@@ -91,6 +91,7 @@ export class CommitNoticeServer {
   /** Records the commits that a node made without the leader. */
   async serveReportCommits({ keys, anyKey }: ReportCommitsRequest): Promise<object> {
     this.#commits.add(this.#checkRequest(keys.length), anyKey ? null : keys);
+    this.options.statePrefixes.nameless.reported(anyKey ? null : keys);
     return {};
   }
 

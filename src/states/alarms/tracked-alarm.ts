@@ -1,16 +1,32 @@
 import type { HeapEntry } from "../../concurrency/moment-heap.ts";
-import { LATE_ALARM_MS } from "../stored-alarm.ts";
+import { healthOf, LATE_ALARM_MS } from "../stored-alarm.ts";
+import type { AlarmRow } from "./alarm-rows.ts";
 import type { LateReason } from "./late-causes.ts";
 
 /** The time of a failed alarm. It is finite, so times can be subtracted. */
 export const NEVER = Number.MAX_VALUE;
 
-/** One version of an alarm in the leader's memory. A new version replaces the object. */
+/** Numbers of alarms. Those that are retrying are also pending. */
+export interface AlarmTally {
+  readonly pending: number;
+  readonly retrying: number;
+  readonly failed: number;
+}
+
+/** Rows with one alarm share these, which saves memory. */
+const TALLY_OF: Readonly<Record<ReturnType<typeof healthOf>, AlarmTally>> = {
+  healthy: { pending: 1, retrying: 0, failed: 0 },
+  retrying: { pending: 1, retrying: 1, failed: 0 },
+  failed: { pending: 0, retrying: 0, failed: 1 },
+};
+
+/** One version of a row of alarms in the leader's memory. A new version replaces the object. */
 export interface TrackedAlarm extends HeapEntry {
   readonly key: string;
   readonly timestamp: number;
-  /** Time of the next attempt in milliseconds since the epoch, or NEVER. */
+  /** Time of the row's next attempt in milliseconds since the epoch, or NEVER. */
   readonly at: number;
+  readonly tally: AlarmTally;
   /** Whether the version says that an attempt has begun, and has no result. */
   readonly hasOpenAttempt: boolean;
   /**
@@ -26,6 +42,31 @@ export interface TrackedAlarm extends HeapEntry {
   isInProgress: boolean;
   /** Absent before the first notice. */
   reason?: LateReason;
+}
+
+/** `row` must not be a tombstone. */
+export function trackedAlarmOf({ key, timestamp, alarms }: AlarmRow): TrackedAlarm {
+  const at = alarms.reduce((first, [, alarm]) => Math.min(first, alarm.at ?? NEVER), NEVER);
+  return {
+    key,
+    timestamp,
+    at,
+    tally: alarms.map(([, alarm]) => TALLY_OF[healthOf(alarm)]).reduce(sumOfTallies),
+    hasOpenAttempt: alarms.some(([, { unended }]) => unended !== undefined),
+    stage: "unscheduled",
+    checkAt: at,
+    index: 0,
+    pauses: 0,
+    isInProgress: false,
+  };
+}
+
+export function sumOfTallies(a: AlarmTally, b: AlarmTally): AlarmTally {
+  return {
+    pending: a.pending + b.pending,
+    retrying: a.retrying + b.retrying,
+    failed: a.failed + b.failed,
+  };
 }
 
 /** Whether the alarm's handler runs. The stored time is then that of the attempt after a crash, and may be long past. */

@@ -15,7 +15,7 @@ const LIST_EVERY_MS = 3_000;
 const PAUSE_PER_SEARCH_TIME = 20;
 /** A search that has waited for an absent database is repeated within this time. */
 const MAX_PAUSE_MS = 60_000;
-/** Late and failed alarms that the view lists for one prefix. */
+/** Retrying, late and failed alarms that the view lists for one prefix. */
 const MAX_LISTED = 20;
 /** Calls for one prefix, since a few failed alarms may hide among a million others. */
 const MAX_CALLS = 20;
@@ -24,7 +24,7 @@ const LATE = "ALARM_PHASE_LATE";
 const FAILED = "ALARM_PHASE_FAILED";
 
 let summary: AlarmSummary | null = null;
-/** The first late and failed alarms, by state prefix. */
+/** The first retrying, late and failed alarms, by state prefix. */
 let listed: ReadonlyMap<string, readonly AlarmJson[]> = new Map();
 
 export const alarmCountsPoller = new Poller(async () => {
@@ -57,18 +57,20 @@ export function openAlarms(): void {
   if (currentView() === "alarms") alarmListPoller.refresh();
 }
 
-/** The alarm of a key. null: it has none. undefined: the key has no state prefix. */
-export async function readKeyAlarm(key: string): Promise<AlarmJson | null | undefined> {
+/** The alarms of a key. undefined: the key has no state prefix. */
+export async function readKeyAlarms(key: string): Promise<readonly AlarmJson[] | undefined> {
   if (!hasStatePrefix(key)) return undefined;
-  // A key sorts before all other keys that begin with it.
-  const { alarms: [first] = [] } = await call("Alarms", { prefix: key, limit: 1 });
-  return first?.key === key ? first : null;
+  // A key sorts before all other keys that begin with it, and a page has all alarms of its last key.
+  const { alarms = [] } = await call("Alarms", { prefix: key, limit: 1 });
+  return alarms.filter((alarm) => alarm.key === key);
 }
 
-/** An alarm's phase, time and attempts. */
-export function alarmLabel({ phase, time, attempts = 0 }: AlarmJson): HTMLElement {
-  const state = phase === FAILED ? "failed" : phase === LATE ? "late" : "pending";
+/** An alarm's phase, name, time and attempts. */
+export function alarmLabel({ name, phase, retrying, time, attempts = 0 }: AlarmJson): HTMLElement {
+  const waiting = retrying ? "retrying" : "pending";
+  const state = phase === FAILED ? "failed" : phase === LATE ? "late" : waiting;
   const notes = [
+    name,
     time && `due ${fullTime(Date.parse(time))}`,
     attempts > 0 && counted(attempts, "attempt"),
   ];
@@ -81,8 +83,11 @@ export function alarmError({ error }: AlarmJson): HTMLElement | null {
   return error ? element("p", { class: "reason bad alarm-error" }, multiline(error)) : null;
 }
 
-function phaseLabel(state: "pending" | "late" | "failed", text: string = state): HTMLElement {
-  const tone = { pending: "good", late: "warn", failed: "bad" }[state];
+function phaseLabel(
+  state: "pending" | "retrying" | "late" | "failed",
+  text: string = state,
+): HTMLElement {
+  const tone = { pending: "good", retrying: "warn", late: "warn", failed: "bad" }[state];
   return element("span", { class: `state ${tone}` }, text);
 }
 
@@ -90,10 +95,11 @@ function countsOf(prefix: string): PrefixAlarmsJson | undefined {
   return summary?.counts.find((each) => each.prefix === prefix);
 }
 
-/** Number of late and failed alarms; null if the leader does not say. */
+/** Number of retrying, late and failed alarms; null if the leader does not say. */
 function troubledCount(prefix: string): number | null {
   const counts = countsOf(prefix);
-  return counts === undefined ? null : (counts.late ?? 0) + (counts.failed ?? 0);
+  if (counts === undefined) return null;
+  return (counts.retrying ?? 0) + (counts.late ?? 0) + (counts.failed ?? 0);
 }
 
 function listedPrefixes(): readonly string[] {
@@ -107,7 +113,13 @@ async function findAlarms(prefix: string): Promise<AlarmJson[]> {
   let calls = 0;
   do {
     const limit = MAX_LISTED - alarms.length;
-    const page = await call("Alarms", { prefix, phases: [LATE, FAILED], after, limit });
+    const page = await call("Alarms", {
+      prefix,
+      phases: [LATE, FAILED],
+      retrying: true,
+      after,
+      limit,
+    });
     alarms.push(...(page.alarms ?? []));
     after = page.next ?? "";
   } while (++calls < MAX_CALLS && after !== "" && alarms.length < wanted);
@@ -135,29 +147,36 @@ function showAlarms(): void {
 
 function concernsOf({
   prefix,
+  retrying = 0,
   late = 0,
   failed = 0,
   lateCauses = [],
 }: PrefixAlarmsJson): Concern[] {
   const cause = lateCauses[0] === undefined ? "" : `, since ${lateCauses[0].text}`;
-  const concern = (phase: "late" | "failed", count: number, text: string): Concern[] => {
+  const concern = (
+    phase: "retrying" | "late" | "failed",
+    count: number,
+    text: string,
+  ): Concern[] => {
     const state = phaseLabel(phase, counted(count, `${phase} alarm`));
     return count === 0
       ? []
       : [{ id: `${phase} ${prefix}`, name: prefix, selection: {}, state, text }];
   };
   return [
-    ...concern("failed", failed, "A failed alarm rings no more until you retry it."),
+    ...concern("failed", failed, "A failed alarm has had ten attempts, or its last."),
     ...concern("late", late, `Due for over 10 s${cause}.`),
+    ...concern("retrying", retrying, "Two or more attempts have failed."),
   ];
 }
 
 function prefixSection(prefix: string): HTMLElement {
   const counts = countsOf(prefix);
-  const { pending = 0, late = 0, failed = 0 } = counts ?? {};
+  const { pending = 0, retrying = 0, late = 0, failed = 0 } = counts ?? {};
   const troubled = troubledCount(prefix);
   const alarms = troubled === 0 ? [] : listed.get(prefix);
-  const hasFailed = failed > 0 || alarms?.some(({ phase }) => phase === FAILED);
+  const hasFailed =
+    failed + retrying > 0 || alarms?.some((alarm) => alarm.phase === FAILED || alarm.retrying);
   const label = `Retry failed alarms: ${prefix}`;
   const retry = hasFailed
     ? actionButton("Retry failed alarms", label, () => retryAction(prefix))
@@ -167,7 +186,14 @@ function prefixSection(prefix: string): HTMLElement {
     "section",
     { class: "wide", "aria-label": `Alarms of ${prefix}` },
     element("div", { class: "title" }, element("h2", {}, link("keys", { prefix }, prefix)), retry),
-    counts ? facts({ Pending: number(pending), Late: number(late), Failed: number(failed) }) : null,
+    counts
+      ? facts({
+          Pending: number(pending),
+          Retrying: number(retrying),
+          Late: number(late),
+          Failed: number(failed),
+        })
+      : null,
     element("ul", { class: "alarms" }, ...(alarms ?? []).map(alarmItem)),
     element(
       "p",
@@ -186,13 +212,17 @@ function listNote(shown: number, troubled: number | null): string {
 }
 
 function alarmItem(alarm: AlarmJson): HTMLLIElement {
-  const { key } = alarm;
+  const { key, name } = alarm;
   const title = element("div", { class: "title" }, link("keys", { key }, key), alarmLabel(alarm));
-  return keyed(key, element("li", {}, title, alarmError(alarm)));
+  return keyed(
+    name ? JSON.stringify([key, name]) : key,
+    element("li", {}, title, alarmError(alarm)),
+  );
 }
 
 function retryAction(prefix: string): PageAction {
-  const effect = "Each rings at once, with ten new attempts. Repair the cause of its error first.";
+  const effect =
+    "Failed and retrying alarms ring at once, the failed ones with new attempts. Repair the cause first.";
   return {
     question: `Retry the failed alarms of ${prefix}?`,
     details: [element("p", {}, effect)],

@@ -1,5 +1,5 @@
 import { actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
-import { alarmError, alarmLabel, readKeyAlarm } from "./alarms.ts";
+import { alarmError, alarmLabel, readKeyAlarms } from "./alarms.ts";
 import {
   type AlarmJson,
   CallError,
@@ -41,8 +41,8 @@ let selected = "";
 let pages = 1;
 let versions: Versions | null = null;
 let owner = "";
-/** null: the key has no alarm. undefined: it has no state prefix. */
-let alarm: AlarmJson | null | undefined;
+/** undefined: the key has no state prefix. */
+let alarms: readonly AlarmJson[] | undefined;
 /** Unsaved texts by key. They outlast conflicts and visits to other keys. */
 const drafts = new Map<string, Draft>();
 
@@ -53,9 +53,9 @@ export const keyPoller = new Poller(async () => {
   try {
     if (versions === null || (await hasChanged(versions))) await readVersions(key);
     owner = await readOwner(key);
-    const read = await readKeyAlarm(key);
+    const read = await readKeyAlarms(key);
     if (key === selected) {
-      alarm = read;
+      alarms = read;
       showText("key-error", "");
     }
   } catch (error) {
@@ -67,7 +67,7 @@ export const keyPoller = new Poller(async () => {
 
 export function openKey(): void {
   const key = parameter("key");
-  if (key !== selected) [selected, pages, versions, owner, alarm] = [key, 1, null, "", undefined];
+  if (key !== selected) [selected, pages, versions, owner, alarms] = [key, 1, null, "", undefined];
   byId("keys-view").classList.toggle("selected", key !== "");
   byId<HTMLAnchorElement>("all-keys").href = link("keys", { prefix: parameter("prefix") }).href;
   byId<HTMLTextAreaElement>("draft").value = drafts.get(key)?.text ?? "";
@@ -117,7 +117,7 @@ function draw(): void {
   const draft = drafts.get(selected);
   const seen = versions && seenOf(versions);
   show("key", ...breadcrumbs(selected));
-  show("key-facts", seen?.entry ? factsOf(seen.entry) : null, alarm ? alarmError(alarm) : null);
+  show("key-facts", seen?.entry ? factsOf(seen.entry) : null, ...(alarms ?? []).map(alarmError));
   show("key-actions", ...(seen === null || draft ? [] : buttonsOf(seen)));
   show("conflict", draft?.conflict?.cloneNode(true) ?? null);
   byId("editor").hidden = draft === undefined;
@@ -149,8 +149,13 @@ function factsOf({ timestamp = "", ttl, ephemeral, value = "" }: EntryJson): HTM
     Expires: expiry || (ephemeral ? "with its lock or node" : "never"),
     Size: counted(new Blob([value]).size, "byte"),
     Owner: owner,
-    Alarm: alarm === undefined ? null : alarm === null ? "none" : alarmLabel(alarm),
+    Alarm: alarms === undefined ? null : alarmLabels(alarms),
   });
+}
+
+function alarmLabels(all: readonly AlarmJson[]): HTMLElement | string {
+  if (all.length === 0) return "none";
+  return element("div", {}, ...all.map((alarm) => element("div", {}, alarmLabel(alarm))));
 }
 
 function buttonsOf(seen: SeenKey) {

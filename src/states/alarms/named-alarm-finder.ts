@@ -1,0 +1,67 @@
+import type { Log } from "../../keys/log.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { sleep } from "../../runtime/operation.ts";
+import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import type { LogStore } from "../../store/ports.ts";
+import { NAMED_ALARM_ROWS } from "../stored-alarm.ts";
+import { readAlarmRows } from "./alarm-rows.ts";
+import type { AlarmWarner } from "./alarm-warner.ts";
+
+/** Pauses in milliseconds after a failed read. */
+const RETRY_PAUSE_MS = { first: 100, longest: 5_000 } as const;
+/** One of this many pages of the sweep gives way to a read: every 5 minutes. It finds rows of which no node has told. */
+const SWEEP_TURNS = 10;
+
+export interface NamedAlarmFinderOptions {
+  readonly runtime: Runtime;
+  readonly prefix: string;
+  readonly store: Pick<LogStore, "newest">;
+  readonly log: Pick<Log, "statePrefixes">;
+  readonly warner: AlarmWarner;
+  readonly signal: AbortSignal;
+}
+
+/** Waits for the first named alarm of a prefix, and adds no query to an idle leader's. */
+export class NamedAlarmFinder {
+  /** Whether a read has found none, and none has been found since. */
+  isNameless = false;
+  #turns = 0;
+
+  constructor(private readonly options: NamedAlarmFinderOptions) {}
+
+  /** Resolves when the prefix has a named alarm, or the signal has aborted. Never rejects. */
+  async find(): Promise<void> {
+    const { runtime, prefix, log, warner, signal } = this.options;
+    const { first, longest } = RETRY_PAUSE_MS;
+    const leave = onAbort(signal, () => this.readAgain());
+    for (let failures = 0; !signal.aborted;) {
+      try {
+        if (await log.statePrefixes.nameless.check(prefix, () => this.#read())) break;
+        failures = 0;
+      } catch (error) {
+        if (!signal.aborted) warner.warnOfFailure("read alarms", prefix, error);
+        const pauseMs = backoffMs(runtime.random, failures++, first, longest);
+        await sleep(runtime.clock, pauseMs, signal).catch(() => {}); // the loop ends
+      }
+    }
+    leave();
+    this.isNameless = false;
+  }
+
+  /** Returns whether it does, since `find` still waits. */
+  readAgain(): boolean {
+    return this.options.log.statePrefixes.nameless.doubt(this.options.prefix);
+  }
+
+  /** See AlarmSweepOptions.yieldsTurn. */
+  takeTurn(): boolean {
+    return ++this.#turns % SWEEP_TURNS === SWEEP_TURNS / 2 && this.readAgain();
+  }
+
+  async #read(): Promise<boolean> {
+    const { store, prefix, signal } = this.options;
+    const { rows, next } = await readAlarmRows(store, NAMED_ALARM_ROWS, prefix, null, { signal });
+    this.isNameless = next === null && rows.every(({ alarms }) => alarms.length === 0);
+    return !this.isNameless;
+  }
+}

@@ -88,6 +88,7 @@ export type {
   OwnedChange,
   OwnedKey,
   OwnedObserver,
+  SendToOwnerOptions,
 } from "./api/owners.ts";
 export {
   type ErrorCode,

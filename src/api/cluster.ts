@@ -22,6 +22,7 @@ import type {
 import type { ClusterSemaphore, HeldLock, Lock, LockOptions, LockTenure } from "./locks.ts";
 import type { MemberInfo } from "./members.ts";
 import type { BroadcastOptions, BroadcastReply, Bytes } from "./messages.ts";
+import type { SendToOwnerOptions } from "./owners.ts";
 import type { Subscription } from "./topics.ts";
 import type {
   Mirror,
@@ -250,15 +251,15 @@ export interface Cluster extends AsyncDisposable {
    */
   send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;
   /**
-   * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Never
-   * delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
+   * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Without an `id`,
+   * never delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
    * timeout: twice the lease, minimum 10 s.
    *
    * @example
    * const reply = await cluster.sendToOwner("document-1", "a new line");
    * console.log(textOf(reply));
    */
-  sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+  sendToOwner(key: string, data: Bytes, options?: SendToOwnerOptions): Promise<Uint8Array>;
   /**
    * Returns the handle of the actor with this id: its methods, its state and a watch. Needs no I/O. The calls go to the
    * key's owner, which has the declaration in its option `actors`. Throws `invalid_argument` and `too_large`.

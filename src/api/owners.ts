@@ -1,3 +1,4 @@
+import type { CallOptions } from "../runtime/runtime.ts";
 import type { Cluster } from "./cluster.ts";
 import type { MemberInfo } from "./members.ts";
 import type { MessageContext, MessageHandler } from "./messages.ts";
@@ -98,4 +99,15 @@ export interface ObserveOwnedOptions {
    * returned. There is no such call if the node owns none. Default false.
    */
   readonly initial?: boolean | undefined;
+}
+
+/** Options of `sendToOwner`, and of an actor's calls. */
+export interface SendToOwnerOptions extends CallOptions {
+  /**
+   * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
+   * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later.
+   */
+  readonly id?: string | undefined;
+  /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
+  readonly idTtl?: string | number | undefined;
 }

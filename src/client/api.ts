@@ -73,6 +73,12 @@ type MethodExamples = {
   /**
    * @example
    * const data = new TextEncoder().encode("hello");
+   * const reply = await client.sendToOwnerOnce({ key: "games/7", data, id: "event-1" });
+   */
+  sendToOwnerOnce: Methods["sendToOwnerOnce"];
+  /**
+   * @example
+   * const data = new TextEncoder().encode("hello");
    * for await (const { node, outcome } of client.broadcast({ data })) console.log(node, outcome.case);
    */
   broadcast: Methods["broadcast"];

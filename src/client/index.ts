@@ -69,6 +69,7 @@ export type {
   OwnedChange,
   OwnedKey,
   OwnedObserver,
+  SendToOwnerOptions,
 } from "../api/owners.ts";
 export type {
   BroadcastOptions,

@@ -7,7 +7,8 @@ import type { IdleControl } from "../rpc/server.ts";
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../limits.ts";
 import { MAX_API_BYTES } from "./limits.ts";
 
-const { get, list, send, sendToOwner, spillFetch, readStream } = HedgerowService.method;
+const { get, list, send, sendToOwner, sendToOwnerOnce, spillFetch, readStream } =
+  HedgerowService.method;
 /** Idle timeout, in seconds, of a connection that is being closed. */
 export const QUIET_SECONDS = 1;
 /** Maximum bytes of an entry with its id, timestamp and leader. */
@@ -41,7 +42,7 @@ export function withReservation(route: PeerRoute): PeerRoute {
       },
     };
   }
-  if (route.method === send || route.method === sendToOwner || route.method === readStream) {
+  if ([send, sendToOwner, sendToOwnerOnce, readStream].some((method) => method === route.method)) {
     return {
       ...route,
       async handle(request, call) {

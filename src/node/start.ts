@@ -213,6 +213,7 @@ async function startParts(
     }),
     containerBytes,
     createAttachServer: checked.createAttachServer,
+    traceCall: tracer?.traceCall,
   });
   const { route } = checked;
   const nodeRoute = route && new NodeRoute({ ...known, route, owners: core.owners, peers });

@@ -24,6 +24,8 @@ export class StepMetrics {
   largeStates = 0;
   /** Number of failed alarms that a message has set to a due time. The leader hardly ever counts them as failed. */
   restartedAlarms = 0;
+  /** Number of calls with an id that have got a recorded result. */
+  repeatedCalls = 0;
 
   families(): Family[] {
     const steps = Object.entries({ message: this.messages, alarm: this.alarms }).flatMap(
@@ -33,6 +35,8 @@ export class StepMetrics {
     return metrics`
       counter hedgerow_steps_total ${steps}
         Steps of actors at this node, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
+      counter hedgerow_repeated_calls_total ${this.repeatedCalls}
+        Calls with an id that have got the result of an earlier call, without a step.
       counter hedgerow_large_states_total ${this.largeStates}
         Steps that have stored a state of over 48 KiB. Steps fail beyond 64 KiB.
       counter hedgerow_alarms_restarted_total ${this.restartedAlarms}

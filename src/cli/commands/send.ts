@@ -1,4 +1,5 @@
-import { HedgerowError } from "../../errors.ts";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { HedgerowError, usageError } from "../../errors.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../rpc/limits.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
@@ -20,17 +21,34 @@ export default command({
         neverEmpty: "give a key; leave the flag out to send to the leader",
         help: "send to the owner of this key; without the flag to the leader",
       },
+      id: {
+        ...values.anyText("ID"),
+        verbatim: true,
+        neverEmpty: "give an id, or leave the flag out",
+        help: "calls of an actor's key with this id take effect once, and all get the first result",
+      },
+      idTtl: {
+        ...values.optionalTtl,
+        help: "how long the id is remembered, 1s to 3650d; empty: 1d",
+      },
     }),
     ...CLIENT_FLAGS,
   },
   async run(context, config, [message = ""]) {
+    const { key, id, idTtl } = config;
+    if (id !== "" && key === "") throw usageError("--id needs an actor's key: give --key");
+    if (idTtl !== null && id === "") throw usageError("--id-ttl has no effect: give --id with it");
     const sent = await operandBytes(context, message, MESSAGE_LIMIT_RANGE.max);
-    const { key } = config;
     try {
       const { data } = await withClient(context, config, async (client) => {
-        const reply =
-          key === "" ? client.send({ data: sent }) : client.sendToOwner({ key, data: sent });
-        return await reply;
+        if (key === "") return await client.send({ data: sent });
+        if (id === "") return await client.sendToOwner({ key, data: sent });
+        return await client.sendToOwnerOnce({
+          key,
+          data: sent,
+          id,
+          ...(idTtl !== null && { idTtl: durationFromMs(idTtl) }),
+        });
       });
       if (config.json) printJson(context.stdout, jsonBytes("reply", data));
       else context.stdout.write(`${readable(data)}\n`);

@@ -1,5 +1,8 @@
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { BroadcastOptions, BroadcastReply, Bytes } from "../../api/messages.ts";
+import type { SendToOwnerOptions } from "../../api/owners.ts";
 import { HedgerowError } from "../../errors.ts";
+import { callIdOf } from "../../portable/call-id.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
@@ -24,9 +27,13 @@ export class ClientMessages {
     return (await this.options.client.send({ data: bytesOf(data) }, callOf(options))).data;
   }
 
-  async sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array> {
+  async sendToOwner(key: string, data: Bytes, options?: SendToOwnerOptions): Promise<Uint8Array> {
     const request = { key, data: bytesOf(data), callers: this.options.callers() };
-    return (await this.options.client.sendToOwner(request, callOf(options))).data;
+    const { client } = this.options;
+    const callId = callIdOf(options);
+    if (callId === undefined) return (await client.sendToOwner(request, callOf(options))).data;
+    const once = { ...request, id: callId.id, idTtl: durationFromMs(callId.ttlMs) };
+    return (await client.sendToOwnerOnce(once, callOf(options))).data;
   }
 
   async broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]> {

@@ -134,7 +134,7 @@ export class RemoteCluster implements ConnectedClient {
 
   readonly sendToOwner: Cluster["sendToOwner"] = (key, data, options) =>
     this.call(() => {
-      checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
+      checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.sendToOwner);
       return this.parts.messages.sendToOwner(key, data, options);
     });
 

@@ -15,6 +15,7 @@ import {
   GetRequestSchema,
   HedgerowService,
   type PublishRequest,
+  SendToOwnerOnceRequestSchema,
   SendToOwnerRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
@@ -27,6 +28,7 @@ import type { Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 import { AttemptSender, type ClientStreamOptions, type StreamInputOf } from "./attempt-sender.ts";
+import { sendCallWithId } from "./call-with-id.ts";
 import { failureOf } from "./connection.ts";
 import type { ClientFeeds } from "./feed/client-feeds.ts";
 import { LogTime } from "./log-time.ts";
@@ -66,6 +68,7 @@ const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
   HedgerowService.method.list,
   HedgerowService.method.send,
   HedgerowService.method.sendToOwner,
+  HedgerowService.method.sendToOwnerOnce,
 ]);
 
 /** The parts that all `Calls` of one client share. */
@@ -301,7 +304,11 @@ export class Calls {
       maxAttemptMs,
       ifSlow: slowAttemptRuleOf(method, idempotency, request),
     };
-    const response = await this.#retrier.run(operation, call, rules);
+    const run = (send: typeof call) => this.#retrier.run(operation, send, rules);
+    const hasId = isMessage(request, SendToOwnerOnceRequestSchema);
+    const response = await (hasId && retries > 0
+      ? sendCallWithId({ operation, run, send: call, onNodeFailed: this.#leaveFailedNode })
+      : run(call));
     options.onHeader?.(response.header);
     if (response.trailer) options.onTrailer?.(response.trailer);
     return response.message;
@@ -323,6 +330,11 @@ export class Calls {
     return response;
   }
 
+  readonly #leaveFailedNode = (url: string, error: HedgerowError): void => {
+    this.options.onRetry(error);
+    this.#addresses.leave(url, error);
+  };
+
   #begin(what: string, options: CallOptions, defaultMs: number): Operation {
     const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
     const { signal } = options;
@@ -337,5 +349,8 @@ export class Calls {
 
 /** Whether a key's handler sends this message. It must not queue behind calls that may be waiting for that handler. */
 function isFromHandler(request: Message): boolean {
-  return isMessage(request, SendToOwnerRequestSchema) && Boolean(request.callers);
+  const isToOwner =
+    isMessage(request, SendToOwnerRequestSchema) ||
+    isMessage(request, SendToOwnerOnceRequestSchema);
+  return isToOwner && Boolean(request.callers);
 }

@@ -77,6 +77,8 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   stepDown: "at most once",
   send: "at most once",
   sendToOwner: "at most once",
+  // But see call-with-id.ts.
+  sendToOwnerOnce: "at most once",
   broadcast: "at most once",
   streamToLeader: "at most once",
   streamBroadcast: "at most once",

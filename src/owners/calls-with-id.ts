@@ -1,0 +1,31 @@
+// The sender's side of a call with an id. Its owner's side is states/call-records.ts.
+import { HedgerowError } from "../errors.ts";
+import { isRecordedRejection } from "../portable/call-id.ts";
+import { isUnknownMethod } from "../rpc/errors.ts";
+import type { Operation } from "../runtime/operation.ts";
+
+/** Retries an unknown outcome, but only once: the call may have killed its owner, and would kill each next one. */
+export async function deliverWithRetry(
+  operation: Operation,
+  deliver: (attempt: number) => Promise<Uint8Array>,
+): Promise<Uint8Array> {
+  try {
+    return await deliver(1);
+  } catch (first) {
+    if (isUnknownMethod(first)) throw olderOwnerError(first);
+    if (!HedgerowError.is(first, "outcome_unknown") || operation.ended !== null) throw first;
+    return await deliver(2).catch((thrown: unknown) => {
+      // Only a recorded result says what has become of the first attempt.
+      const second = HedgerowError.from(thrown);
+      if (isRecordedRejection(second)) throw second;
+      const problem = `an attempt may have taken effect, and its retry has failed (${second.message})`;
+      const message = `sendToOwner: ${problem}: call again with the same id`;
+      throw new HedgerowError("outcome_unknown", message, { cause: first });
+    });
+  }
+}
+
+function olderOwnerError(cause: unknown): HedgerowError {
+  const problem = "the key's owner is older than 0.8.0, and takes no call with an id";
+  return new HedgerowError("not_supported", `sendToOwner: ${problem}: update that node`, { cause });
+}

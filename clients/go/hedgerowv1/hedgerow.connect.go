@@ -58,6 +58,9 @@ const (
 	// HedgerowServiceSendToOwnerProcedure is the fully-qualified name of the HedgerowService's
 	// SendToOwner RPC.
 	HedgerowServiceSendToOwnerProcedure = "/hedgerow.v1.HedgerowService/SendToOwner"
+	// HedgerowServiceSendToOwnerOnceProcedure is the fully-qualified name of the HedgerowService's
+	// SendToOwnerOnce RPC.
+	HedgerowServiceSendToOwnerOnceProcedure = "/hedgerow.v1.HedgerowService/SendToOwnerOnce"
 	// HedgerowServiceBroadcastProcedure is the fully-qualified name of the HedgerowService's Broadcast
 	// RPC.
 	HedgerowServiceBroadcastProcedure = "/hedgerow.v1.HedgerowService/Broadcast"
@@ -292,6 +295,18 @@ type HedgerowServiceClient interface {
 	// Sends a message to the handler of the key's owner, and returns the handler's reply. Waits while the key has no
 	// owner. Needs nodes with the option `--shards`. The errors are those of Send.
 	SendToOwner(context.Context, *SendToOwnerRequest) (*SendToOwnerResponse, error)
+	// Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+	// first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+	//
+	// The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+	// `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+	// If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+	//
+	// - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+	// - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+	// - `invalid_argument`: the key is under no state prefix.
+	// - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
+	SendToOwnerOnce(context.Context, *SendToOwnerOnceRequest) (*SendToOwnerOnceResponse, error)
 	// Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
 	// member fails, its response has the error, and the call continues. A member that stops before the message
 	// reaches it has no response.
@@ -496,9 +511,9 @@ type HedgerowServiceClient interface {
 	// Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
 	// responses are empty, whatever the leader's release.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
-	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+	// Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 	//
-	// An alarm that changes during the call is skipped.
+	// An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
@@ -735,6 +750,12 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			httpClient,
 			baseURL+HedgerowServiceSendToOwnerProcedure,
 			connect.WithSchema(hedgerowServiceMethods.ByName("SendToOwner")),
+			connect.WithClientOptions(opts...),
+		),
+		sendToOwnerOnce: connect.NewClient[SendToOwnerOnceRequest, SendToOwnerOnceResponse](
+			httpClient,
+			baseURL+HedgerowServiceSendToOwnerOnceProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("SendToOwnerOnce")),
 			connect.WithClientOptions(opts...),
 		),
 		broadcast: connect.NewClient[BroadcastRequest, BroadcastResponse](
@@ -1119,6 +1140,7 @@ type hedgerowServiceClient struct {
 	send              *connect.Client[SendRequest, SendResponse]
 	owner             *connect.Client[OwnerRequest, OwnerResponse]
 	sendToOwner       *connect.Client[SendToOwnerRequest, SendToOwnerResponse]
+	sendToOwnerOnce   *connect.Client[SendToOwnerOnceRequest, SendToOwnerOnceResponse]
 	broadcast         *connect.Client[BroadcastRequest, BroadcastResponse]
 	streamToLeader    *connect.Client[StreamToLeaderRequest, StreamToLeaderResponse]
 	streamBroadcast   *connect.Client[StreamBroadcastRequest, StreamBroadcastResponse]
@@ -1275,6 +1297,15 @@ func (c *hedgerowServiceClient) Owner(ctx context.Context, req *OwnerRequest) (*
 // SendToOwner calls hedgerow.v1.HedgerowService.SendToOwner.
 func (c *hedgerowServiceClient) SendToOwner(ctx context.Context, req *SendToOwnerRequest) (*SendToOwnerResponse, error) {
 	response, err := c.sendToOwner.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SendToOwnerOnce calls hedgerow.v1.HedgerowService.SendToOwnerOnce.
+func (c *hedgerowServiceClient) SendToOwnerOnce(ctx context.Context, req *SendToOwnerOnceRequest) (*SendToOwnerOnceResponse, error) {
+	response, err := c.sendToOwnerOnce.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1821,6 +1852,18 @@ type HedgerowServiceHandler interface {
 	// Sends a message to the handler of the key's owner, and returns the handler's reply. Waits while the key has no
 	// owner. Needs nodes with the option `--shards`. The errors are those of Send.
 	SendToOwner(context.Context, *SendToOwnerRequest) (*SendToOwnerResponse, error)
+	// Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+	// first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+	//
+	// The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+	// `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+	// If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+	//
+	// - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+	// - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+	// - `invalid_argument`: the key is under no state prefix.
+	// - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
+	SendToOwnerOnce(context.Context, *SendToOwnerOnceRequest) (*SendToOwnerOnceResponse, error)
 	// Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
 	// member fails, its response has the error, and the call continues. A member that stops before the message
 	// reaches it has no response.
@@ -2025,9 +2068,9 @@ type HedgerowServiceHandler interface {
 	// Like AlarmCounts and RetryAlarms, it leaves out the alarms of removed prefixes. Without any state prefix all three
 	// responses are empty, whatever the leader's release.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
-	// Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+	// Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 	//
-	// An alarm that changes during the call is skipped.
+	// An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
@@ -2260,6 +2303,12 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		HedgerowServiceSendToOwnerProcedure,
 		svc.SendToOwner,
 		connect.WithSchema(hedgerowServiceMethods.ByName("SendToOwner")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceSendToOwnerOnceHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceSendToOwnerOnceProcedure,
+		svc.SendToOwnerOnce,
+		connect.WithSchema(hedgerowServiceMethods.ByName("SendToOwnerOnce")),
 		connect.WithHandlerOptions(opts...),
 	)
 	hedgerowServiceBroadcastHandler := connect.NewServerStreamHandlerSimple(
@@ -2652,6 +2701,8 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceOwnerHandler.ServeHTTP(w, r)
 		case HedgerowServiceSendToOwnerProcedure:
 			hedgerowServiceSendToOwnerHandler.ServeHTTP(w, r)
+		case HedgerowServiceSendToOwnerOnceProcedure:
+			hedgerowServiceSendToOwnerOnceHandler.ServeHTTP(w, r)
 		case HedgerowServiceBroadcastProcedure:
 			hedgerowServiceBroadcastHandler.ServeHTTP(w, r)
 		case HedgerowServiceStreamToLeaderProcedure:
@@ -2825,6 +2876,10 @@ func (UnimplementedHedgerowServiceHandler) Owner(context.Context, *OwnerRequest)
 
 func (UnimplementedHedgerowServiceHandler) SendToOwner(context.Context, *SendToOwnerRequest) (*SendToOwnerResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SendToOwner is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) SendToOwnerOnce(context.Context, *SendToOwnerOnceRequest) (*SendToOwnerOnceResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SendToOwnerOnce is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) Broadcast(context.Context, *BroadcastRequest, *connect.ServerStream[BroadcastResponse]) error {

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/alarms.proto.
  */
 export const file_hedgerow_v1_alarms: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9hbGFybXMucHJvdG8SC2hlZGdlcm93LnYxIk4KEVJpbmdBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiLQoLQWxhcm1Ob3RpY2USCwoDa2V5GAEgASgJEhEKCXRpbWVzdGFtcBgCIAEoASJAChJSaW5nQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJdCgxOb3RpY2VSZXN1bHQSKwoHb3V0Y29tZRgBIAEoDjIaLmhlZGdlcm93LnYxLk5vdGljZU91dGNvbWUSEQoJZHVlX2luX21zGAIgASgBEg0KBWVycm9yGAMgASgJIhQKEkNvdW50QWxhcm1zUmVxdWVzdCJHChNDb3VudEFsYXJtc1Jlc3BvbnNlEjAKBmNvdW50cxgBIAEoCzIgLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVzcG9uc2UiKAoYRmluZFJ1bm5pbmdBbGFybXNSZXF1ZXN0EgwKBGtleXMYASADKAkiKQoZRmluZFJ1bm5pbmdBbGFybXNSZXNwb25zZRIMCgRrZXlzGAEgAygJKqgCCg1Ob3RpY2VPdXRjb21lEh4KGk5PVElDRV9PVVRDT01FX1VOU1BFQ0lGSUVEEAASGAoUTk9USUNFX09VVENPTUVfRU5ERUQQARIeChpOT1RJQ0VfT1VUQ09NRV9JTl9QUk9HUkVTUxACEhoKFk5PVElDRV9PVVRDT01FX05PVF9EVUUQAxIdChlOT1RJQ0VfT1VUQ09NRV9OT19IQU5ETEVSEAQSFwoTTk9USUNFX09VVENPTUVfQlVTWRAFEhgKFE5PVElDRV9PVVRDT01FX01PVkVEEAYSGAoUTk9USUNFX09VVENPTUVfRVJST1IQBxIYChROT1RJQ0VfT1VUQ09NRV9TVFVDSxAIEhsKF05PVElDRV9PVVRDT01FX0RFRkVSUkVEEAkykwIKDEFsYXJtU2VydmljZRJNCgpSaW5nQWxhcm1zEh4uaGVkZ2Vyb3cudjEuUmluZ0FsYXJtc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SaW5nQWxhcm1zUmVzcG9uc2USUAoLQ291bnRBbGFybXMSHy5oZWRnZXJvdy52MS5Db3VudEFsYXJtc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5Db3VudEFsYXJtc1Jlc3BvbnNlEmIKEUZpbmRSdW5uaW5nQWxhcm1zEiUuaGVkZ2Vyb3cudjEuRmluZFJ1bm5pbmdBbGFybXNSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuRmluZFJ1bm5pbmdBbGFybXNSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9hbGFybXMucHJvdG8SC2hlZGdlcm93LnYxIk4KEVJpbmdBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiLQoLQWxhcm1Ob3RpY2USCwoDa2V5GAEgASgJEhEKCXRpbWVzdGFtcBgCIAEoASJAChJSaW5nQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJTChZSaW5nTmFtZWRBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiRQoXUmluZ05hbWVkQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJdCgxOb3RpY2VSZXN1bHQSKwoHb3V0Y29tZRgBIAEoDjIaLmhlZGdlcm93LnYxLk5vdGljZU91dGNvbWUSEQoJZHVlX2luX21zGAIgASgBEg0KBWVycm9yGAMgASgJIhQKEkNvdW50QWxhcm1zUmVxdWVzdCJHChNDb3VudEFsYXJtc1Jlc3BvbnNlEjAKBmNvdW50cxgBIAEoCzIgLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVzcG9uc2UiKAoYRmluZFJ1bm5pbmdBbGFybXNSZXF1ZXN0EgwKBGtleXMYASADKAkiKQoZRmluZFJ1bm5pbmdBbGFybXNSZXNwb25zZRIMCgRrZXlzGAEgAygJKqgCCg1Ob3RpY2VPdXRjb21lEh4KGk5PVElDRV9PVVRDT01FX1VOU1BFQ0lGSUVEEAASGAoUTk9USUNFX09VVENPTUVfRU5ERUQQARIeChpOT1RJQ0VfT1VUQ09NRV9JTl9QUk9HUkVTUxACEhoKFk5PVElDRV9PVVRDT01FX05PVF9EVUUQAxIdChlOT1RJQ0VfT1VUQ09NRV9OT19IQU5ETEVSEAQSFwoTTk9USUNFX09VVENPTUVfQlVTWRAFEhgKFE5PVElDRV9PVVRDT01FX01PVkVEEAYSGAoUTk9USUNFX09VVENPTUVfRVJST1IQBxIYChROT1RJQ0VfT1VUQ09NRV9TVFVDSxAIEhsKF05PVElDRV9PVVRDT01FX0RFRkVSUkVEEAky8QIKDEFsYXJtU2VydmljZRJNCgpSaW5nQWxhcm1zEh4uaGVkZ2Vyb3cudjEuUmluZ0FsYXJtc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SaW5nQWxhcm1zUmVzcG9uc2USXAoPUmluZ05hbWVkQWxhcm1zEiMuaGVkZ2Vyb3cudjEuUmluZ05hbWVkQWxhcm1zUmVxdWVzdBokLmhlZGdlcm93LnYxLlJpbmdOYW1lZEFsYXJtc1Jlc3BvbnNlElAKC0NvdW50QWxhcm1zEh8uaGVkZ2Vyb3cudjEuQ291bnRBbGFybXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQ291bnRBbGFybXNSZXNwb25zZRJiChFGaW5kUnVubmluZ0FsYXJtcxIlLmhlZGdlcm93LnYxLkZpbmRSdW5uaW5nQWxhcm1zUmVxdWVzdBomLmhlZGdlcm93LnYxLkZpbmRSdW5uaW5nQWxhcm1zUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.RingAlarmsRequest
@@ -88,6 +88,49 @@ export const RingAlarmsResponseSchema: GenMessage<RingAlarmsResponse> = /*@__PUR
   messageDesc(file_hedgerow_v1_alarms, 2);
 
 /**
+ * As RingAlarmsRequest. A notice stands for all named alarms of its key.
+ *
+ * @generated from message hedgerow.v1.RingNamedAlarmsRequest
+ */
+export type RingNamedAlarmsRequest = Message<"hedgerow.v1.RingNamedAlarmsRequest"> & {
+  /**
+   * @generated from field: string prefix = 1;
+   */
+  prefix: string;
+
+  /**
+   * @generated from field: repeated hedgerow.v1.AlarmNotice notices = 2;
+   */
+  notices: AlarmNotice[];
+};
+
+/**
+ * Describes the message hedgerow.v1.RingNamedAlarmsRequest.
+ * Use `create(RingNamedAlarmsRequestSchema)` to create a new message.
+ */
+export const RingNamedAlarmsRequestSchema: GenMessage<RingNamedAlarmsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_alarms, 3);
+
+/**
+ * As RingAlarmsResponse.
+ *
+ * @generated from message hedgerow.v1.RingNamedAlarmsResponse
+ */
+export type RingNamedAlarmsResponse = Message<"hedgerow.v1.RingNamedAlarmsResponse"> & {
+  /**
+   * @generated from field: repeated hedgerow.v1.NoticeResult results = 1;
+   */
+  results: NoticeResult[];
+};
+
+/**
+ * Describes the message hedgerow.v1.RingNamedAlarmsResponse.
+ * Use `create(RingNamedAlarmsResponseSchema)` to create a new message.
+ */
+export const RingNamedAlarmsResponseSchema: GenMessage<RingNamedAlarmsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_alarms, 4);
+
+/**
  * @generated from message hedgerow.v1.NoticeResult
  */
 export type NoticeResult = Message<"hedgerow.v1.NoticeResult"> & {
@@ -116,7 +159,7 @@ export type NoticeResult = Message<"hedgerow.v1.NoticeResult"> & {
  * Use `create(NoticeResultSchema)` to create a new message.
  */
 export const NoticeResultSchema: GenMessage<NoticeResult> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_alarms, 3);
+  messageDesc(file_hedgerow_v1_alarms, 5);
 
 /**
  * @generated from message hedgerow.v1.CountAlarmsRequest
@@ -129,7 +172,7 @@ export type CountAlarmsRequest = Message<"hedgerow.v1.CountAlarmsRequest"> & {
  * Use `create(CountAlarmsRequestSchema)` to create a new message.
  */
 export const CountAlarmsRequestSchema: GenMessage<CountAlarmsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_alarms, 4);
+  messageDesc(file_hedgerow_v1_alarms, 6);
 
 /**
  * @generated from message hedgerow.v1.CountAlarmsResponse
@@ -146,7 +189,7 @@ export type CountAlarmsResponse = Message<"hedgerow.v1.CountAlarmsResponse"> & {
  * Use `create(CountAlarmsResponseSchema)` to create a new message.
  */
 export const CountAlarmsResponseSchema: GenMessage<CountAlarmsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_alarms, 5);
+  messageDesc(file_hedgerow_v1_alarms, 7);
 
 /**
  * @generated from message hedgerow.v1.FindRunningAlarmsRequest
@@ -163,7 +206,7 @@ export type FindRunningAlarmsRequest = Message<"hedgerow.v1.FindRunningAlarmsReq
  * Use `create(FindRunningAlarmsRequestSchema)` to create a new message.
  */
 export const FindRunningAlarmsRequestSchema: GenMessage<FindRunningAlarmsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_alarms, 6);
+  messageDesc(file_hedgerow_v1_alarms, 8);
 
 /**
  * @generated from message hedgerow.v1.FindRunningAlarmsResponse
@@ -180,7 +223,7 @@ export type FindRunningAlarmsResponse = Message<"hedgerow.v1.FindRunningAlarmsRe
  * Use `create(FindRunningAlarmsResponseSchema)` to create a new message.
  */
 export const FindRunningAlarmsResponseSchema: GenMessage<FindRunningAlarmsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_alarms, 7);
+  messageDesc(file_hedgerow_v1_alarms, 9);
 
 /**
  * @generated from enum hedgerow.v1.NoticeOutcome
@@ -271,6 +314,16 @@ export const AlarmService: GenService<{
     methodKind: "unary";
     input: typeof RingAlarmsRequestSchema;
     output: typeof RingAlarmsResponseSchema;
+  },
+  /**
+   * Like RingAlarms, for named alarms. A node before 0.8.0 lacks it, and so gets only few notices.
+   *
+   * @generated from rpc hedgerow.v1.AlarmService.RingNamedAlarms
+   */
+  ringNamedAlarms: {
+    methodKind: "unary";
+    input: typeof RingNamedAlarmsRequestSchema;
+    output: typeof RingNamedAlarmsResponseSchema;
   },
   /**
    * Returns the leader's counts. Fails with `not_leader` on other nodes.

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/owners.proto.
  */
 export const file_hedgerow_v1_owners: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9vd25lcnMucHJvdG8SC2hlZGdlcm93LnYxIp8BChVEZWxpdmVyVG9Pd25lclJlcXVlc3QSCwoDa2V5GAEgASgJEgwKBGRhdGEYAiABKAwSCgoCaWQYAyABKAkSDwoHYXR0ZW1wdBgEIAEoDRIMCgRmcm9tGAUgASgJEhcKD21heF9yZXBseV9ieXRlcxgGIAEoDRInCgdjYWxsZXJzGAcgAygLMhYuaGVkZ2Vyb3cudjEuS2V5Q2FsbGVyIjQKCUtleUNhbGxlchILCgNrZXkYASABKAkSCgoCaWQYAiABKAkSDgoGYXdhaXRzGAMgASgIIiYKFkRlbGl2ZXJUb093bmVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIqCgpTaGFyZFRva2VuEg0KBXNoYXJkGAEgASgNEg0KBXRva2VuGAIgASgBIlAKFFJlbGVhc2VTaGFyZHNSZXF1ZXN0EicKBnNoYXJkcxgBIAMoCzIXLmhlZGdlcm93LnYxLlNoYXJkVG9rZW4SDwoHc2Vzc2lvbhgCIAEoCSJCChVSZWxlYXNlU2hhcmRzUmVzcG9uc2USKQoIcmVsZWFzZWQYASADKAsyFy5oZWRnZXJvdy52MS5TaGFyZFRva2VuIisKDFJvdXRlT3BlbmluZxILCgNrZXkYASABKAkSDgoGY2xpZW50GAIgASgJMsEBCgxPd25lclNlcnZpY2USWQoORGVsaXZlclRvT3duZXISIi5oZWRnZXJvdy52MS5EZWxpdmVyVG9Pd25lclJlcXVlc3QaIy5oZWRnZXJvdy52MS5EZWxpdmVyVG9Pd25lclJlc3BvbnNlElYKDVJlbGVhc2VTaGFyZHMSIS5oZWRnZXJvdy52MS5SZWxlYXNlU2hhcmRzUmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlbGVhc2VTaGFyZHNSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("ChhoZWRnZXJvdy92MS9vd25lcnMucHJvdG8SC2hlZGdlcm93LnYxIp8BChVEZWxpdmVyVG9Pd25lclJlcXVlc3QSCwoDa2V5GAEgASgJEgwKBGRhdGEYAiABKAwSCgoCaWQYAyABKAkSDwoHYXR0ZW1wdBgEIAEoDRIMCgRmcm9tGAUgASgJEhcKD21heF9yZXBseV9ieXRlcxgGIAEoDRInCgdjYWxsZXJzGAcgAygLMhYuaGVkZ2Vyb3cudjEuS2V5Q2FsbGVyIjQKCUtleUNhbGxlchILCgNrZXkYASABKAkSCgoCaWQYAiABKAkSDgoGYXdhaXRzGAMgASgIIiYKFkRlbGl2ZXJUb093bmVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJqChJEZWxpdmVyT25jZVJlcXVlc3QSMwoHbWVzc2FnZRgBIAEoCzIiLmhlZGdlcm93LnYxLkRlbGl2ZXJUb093bmVyUmVxdWVzdBIPCgdjYWxsX2lkGAIgASgJEg4KBnR0bF9tcxgDIAEoBCIjChNEZWxpdmVyT25jZVJlc3BvbnNlEgwKBGRhdGEYASABKAwiKgoKU2hhcmRUb2tlbhINCgVzaGFyZBgBIAEoDRINCgV0b2tlbhgCIAEoASJQChRSZWxlYXNlU2hhcmRzUmVxdWVzdBInCgZzaGFyZHMYASADKAsyFy5oZWRnZXJvdy52MS5TaGFyZFRva2VuEg8KB3Nlc3Npb24YAiABKAkiQgoVUmVsZWFzZVNoYXJkc1Jlc3BvbnNlEikKCHJlbGVhc2VkGAEgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRUb2tlbiIrCgxSb3V0ZU9wZW5pbmcSCwoDa2V5GAEgASgJEg4KBmNsaWVudBgCIAEoCTKTAgoMT3duZXJTZXJ2aWNlElkKDkRlbGl2ZXJUb093bmVyEiIuaGVkZ2Vyb3cudjEuRGVsaXZlclRvT3duZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRGVsaXZlclRvT3duZXJSZXNwb25zZRJQCgtEZWxpdmVyT25jZRIfLmhlZGdlcm93LnYxLkRlbGl2ZXJPbmNlUmVxdWVzdBogLmhlZGdlcm93LnYxLkRlbGl2ZXJPbmNlUmVzcG9uc2USVgoNUmVsZWFzZVNoYXJkcxIhLmhlZGdlcm93LnYxLlJlbGVhc2VTaGFyZHNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUmVsZWFzZVNoYXJkc1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message hedgerow.v1.DeliverToOwnerRequest
@@ -127,6 +127,56 @@ export const DeliverToOwnerResponseSchema: GenMessage<DeliverToOwnerResponse> = 
   messageDesc(file_hedgerow_v1_owners, 2);
 
 /**
+ * @generated from message hedgerow.v1.DeliverOnceRequest
+ */
+export type DeliverOnceRequest = Message<"hedgerow.v1.DeliverOnceRequest"> & {
+  /**
+   * @generated from field: hedgerow.v1.DeliverToOwnerRequest message = 1;
+   */
+  message?: DeliverToOwnerRequest | undefined;
+
+  /**
+   * The caller's id.
+   *
+   * @generated from field: string call_id = 2;
+   */
+  callId: string;
+
+  /**
+   * Milliseconds for which the owner keeps the result.
+   *
+   * @generated from field: uint64 ttl_ms = 3;
+   */
+  ttlMs: bigint;
+};
+
+/**
+ * Describes the message hedgerow.v1.DeliverOnceRequest.
+ * Use `create(DeliverOnceRequestSchema)` to create a new message.
+ */
+export const DeliverOnceRequestSchema: GenMessage<DeliverOnceRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_owners, 3);
+
+/**
+ * @generated from message hedgerow.v1.DeliverOnceResponse
+ */
+export type DeliverOnceResponse = Message<"hedgerow.v1.DeliverOnceResponse"> & {
+  /**
+   * The handler's reply to the first call with this id.
+   *
+   * @generated from field: bytes data = 1;
+   */
+  data: Uint8Array;
+};
+
+/**
+ * Describes the message hedgerow.v1.DeliverOnceResponse.
+ * Use `create(DeliverOnceResponseSchema)` to create a new message.
+ */
+export const DeliverOnceResponseSchema: GenMessage<DeliverOnceResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_owners, 4);
+
+/**
  * A shard with the fencing token of its lock.
  *
  * @generated from message hedgerow.v1.ShardToken
@@ -150,7 +200,7 @@ export type ShardToken = Message<"hedgerow.v1.ShardToken"> & {
  * Use `create(ShardTokenSchema)` to create a new message.
  */
 export const ShardTokenSchema: GenMessage<ShardToken> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_owners, 3);
+  messageDesc(file_hedgerow_v1_owners, 5);
 
 /**
  * @generated from message hedgerow.v1.ReleaseShardsRequest
@@ -175,7 +225,7 @@ export type ReleaseShardsRequest = Message<"hedgerow.v1.ReleaseShardsRequest"> &
  * Use `create(ReleaseShardsRequestSchema)` to create a new message.
  */
 export const ReleaseShardsRequestSchema: GenMessage<ReleaseShardsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_owners, 4);
+  messageDesc(file_hedgerow_v1_owners, 6);
 
 /**
  * @generated from message hedgerow.v1.ReleaseShardsResponse
@@ -194,7 +244,7 @@ export type ReleaseShardsResponse = Message<"hedgerow.v1.ReleaseShardsResponse">
  * Use `create(ReleaseShardsResponseSchema)` to create a new message.
  */
 export const ReleaseShardsResponseSchema: GenMessage<ReleaseShardsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_owners, 5);
+  messageDesc(file_hedgerow_v1_owners, 7);
 
 /**
  * Opens a stream between two nodes that carries a client's HTTP request to the owner of its key, and the response back.
@@ -221,7 +271,7 @@ export type RouteOpening = Message<"hedgerow.v1.RouteOpening"> & {
  * Use `create(RouteOpeningSchema)` to create a new message.
  */
 export const RouteOpeningSchema: GenMessage<RouteOpening> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_owners, 6);
+  messageDesc(file_hedgerow_v1_owners, 8);
 
 /**
  * @generated from service hedgerow.v1.OwnerService
@@ -237,6 +287,16 @@ export const OwnerService: GenService<{
     methodKind: "unary";
     input: typeof DeliverToOwnerRequestSchema;
     output: typeof DeliverToOwnerResponseSchema;
+  },
+  /**
+   * Like DeliverToOwner, for a call with an id. A node before 0.8.0 lacks it, and would have ignored a new field.
+   *
+   * @generated from rpc hedgerow.v1.OwnerService.DeliverOnce
+   */
+  deliverOnce: {
+    methodKind: "unary";
+    input: typeof DeliverOnceRequestSchema;
+    output: typeof DeliverOnceResponseSchema;
   },
   /**
    * Asks a node to release shards that the caller should hold. Without shards: notifies the node that the list of

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -152,6 +152,22 @@ class HedgerowService(Protocol):
         """
         Sends a message to the handler of the key's owner, and returns the handler's reply. Waits while the key has no
         owner. Needs nodes with the option `--shards`. The errors are those of Send.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def send_to_owner_once(self, request: SendToOwnerOnceRequest, ctx: RequestContext[SendToOwnerOnceRequest, SendToOwnerOnceResponse], /) -> SendToOwnerOnceResponse:
+        """
+        Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+        first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+
+        The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+        `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+        If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+
+        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+        - `invalid_argument`: the key is under no state prefix.
+        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -493,9 +509,9 @@ class HedgerowService(Protocol):
 
     async def retry_alarms(self, request: RetryAlarmsRequest, ctx: RequestContext[RetryAlarmsRequest, RetryAlarmsResponse], /) -> RetryAlarmsResponse:
         """
-        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped.
+        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -903,6 +919,17 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.send_to_owner,
+                ),
+                "/hedgerow.v1.HedgerowService/SendToOwnerOnce": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SendToOwnerOnce",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SendToOwnerOnceRequest,
+                        output=SendToOwnerOnceResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.send_to_owner_once,
                 ),
                 "/hedgerow.v1.HedgerowService/Broadcast": Endpoint.server_stream(
                     method=MethodInfo(
@@ -1900,6 +1927,39 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def send_to_owner_once(
+        self,
+        request: SendToOwnerOnceRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SendToOwnerOnceResponse:
+        """
+        Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+        first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+
+        The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+        `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+        If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+
+        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+        - `invalid_argument`: the key is under no state prefix.
+        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SendToOwnerOnce",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SendToOwnerOnceRequest,
+                output=SendToOwnerOnceResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     def broadcast(
         self,
         request: BroadcastRequest,
@@ -2805,9 +2865,9 @@ class HedgerowServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> RetryAlarmsResponse:
         """
-        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped.
+        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
         """
         return await self.execute_unary(
             request=request,
@@ -3673,6 +3733,22 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def send_to_owner_once(self, request: SendToOwnerOnceRequest, ctx: RequestContext[SendToOwnerOnceRequest, SendToOwnerOnceResponse], /) -> SendToOwnerOnceResponse:
+        """
+        Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+        first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+
+        The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+        `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+        If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+
+        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+        - `invalid_argument`: the key is under no state prefix.
+        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def broadcast(self, request: BroadcastRequest, ctx: RequestContext[BroadcastRequest, BroadcastResponse], /) -> Iterator[BroadcastResponse]:
         """
         Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
@@ -4011,9 +4087,9 @@ class HedgerowServiceSync(Protocol):
 
     def retry_alarms(self, request: RetryAlarmsRequest, ctx: RequestContext[RetryAlarmsRequest, RetryAlarmsResponse], /) -> RetryAlarmsResponse:
         """
-        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped.
+        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4419,6 +4495,17 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.send_to_owner,
+                ),
+                "/hedgerow.v1.HedgerowService/SendToOwnerOnce": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SendToOwnerOnce",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=SendToOwnerOnceRequest,
+                        output=SendToOwnerOnceResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.send_to_owner_once,
                 ),
                 "/hedgerow.v1.HedgerowService/Broadcast": EndpointSync.server_stream(
                     method=MethodInfo(
@@ -5416,6 +5503,39 @@ class HedgerowServiceClientSync(ConnectClientSync):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    def send_to_owner_once(
+        self,
+        request: SendToOwnerOnceRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SendToOwnerOnceResponse:
+        """
+        Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+        first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+
+        The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+        `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+        If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+
+        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+        - `invalid_argument`: the key is under no state prefix.
+        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SendToOwnerOnce",
+                service_name="hedgerow.v1.HedgerowService",
+                input=SendToOwnerOnceRequest,
+                output=SendToOwnerOnceResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     def broadcast(
         self,
         request: BroadcastRequest,
@@ -6321,9 +6441,9 @@ class HedgerowServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> RetryAlarmsResponse:
         """
-        Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+        Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped.
+        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
         """
         return self.execute_unary(
             request=request,

@@ -2279,6 +2279,94 @@ class SendToOwnerResponse(Message[_SendToOwnerResponseFields]):
 
         data: bytes
 
+_SendToOwnerOnceRequestFields: TypeAlias = Literal["key", "data", "callers", "id", "id_ttl"]
+
+class SendToOwnerOnceRequest(Message[_SendToOwnerOnceRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.SendToOwnerOnceRequest
+    ```
+
+    Attributes:
+        key:
+            As in SendToOwnerRequest.
+
+            ```proto
+            string key = 1;
+            ```
+        data:
+            ```proto
+            bytes data = 2;
+            ```
+        callers:
+            ```proto
+            optional string callers = 3;
+            ```
+        id:
+            The call's id, of 1 to 256 bytes. It belongs to the key.
+
+            ```proto
+            string id = 4;
+            ```
+        id_ttl:
+            How long the result is kept, from 1 s to 3,650 days. Absent: a day.
+
+            ```proto
+            optional google.protobuf.Duration id_ttl = 5;
+            ```
+    """
+
+    __slots__ = ("key", "data", "callers", "id", "id_ttl")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            key: str = "",
+            data: bytes = b"",
+            callers: str | None = None,
+            id: str = "",
+            id_ttl: Duration | None = None,
+        ) -> None:
+            pass
+
+        key: str
+        data: bytes
+        callers: str
+        id: str
+        id_ttl: Duration | None
+
+_SendToOwnerOnceResponseFields: TypeAlias = Literal["data"]
+
+class SendToOwnerOnceResponse(Message[_SendToOwnerOnceResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.SendToOwnerOnceResponse
+    ```
+
+    Attributes:
+        data:
+            The handler's reply to the first call with this id.
+
+            ```proto
+            bytes data = 1;
+            ```
+    """
+
+    __slots__ = ("data",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            data: bytes = b"",
+        ) -> None:
+            pass
+
+        data: bytes
+
 _BroadcastRequestFields: TypeAlias = Literal["data", "skip_self", "only_send_to"]
 
 class BroadcastRequest(Message[_BroadcastRequestFields]):
@@ -5269,7 +5357,7 @@ class AlarmCountsResponse(Message[_AlarmCountsResponseFields]):
         prefixes: list[PrefixAlarms]
         partial: bool
 
-_PrefixAlarmsFields: TypeAlias = Literal["prefix", "pending", "late", "failed", "late_causes"]
+_PrefixAlarmsFields: TypeAlias = Literal["prefix", "pending", "late", "failed", "late_causes", "retrying"]
 
 class PrefixAlarms(Message[_PrefixAlarmsFields]):
     """
@@ -5297,7 +5385,7 @@ class PrefixAlarms(Message[_PrefixAlarmsFields]):
             uint32 late = 3;
             ```
         failed:
-            Number of alarms that ring no more until RetryAlarms.
+            Number of alarms in ALARM_PHASE_FAILED.
 
             ```proto
             uint32 failed = 4;
@@ -5309,9 +5397,15 @@ class PrefixAlarms(Message[_PrefixAlarmsFields]):
             ```proto
             repeated hedgerow.v1.LateAlarmCause late_causes = 5;
             ```
+        retrying:
+            Number of pending alarms that have failed twice or more. Absent from a leader before 0.8.0.
+
+            ```proto
+            optional uint32 retrying = 6;
+            ```
     """
 
-    __slots__ = ("prefix", "pending", "late", "failed", "late_causes")
+    __slots__ = ("prefix", "pending", "late", "failed", "late_causes", "retrying")
 
     if TYPE_CHECKING:
 
@@ -5323,6 +5417,7 @@ class PrefixAlarms(Message[_PrefixAlarmsFields]):
             late: int = 0,
             failed: int = 0,
             late_causes: list[LateAlarmCause] | None = None,
+            retrying: int | None = None,
         ) -> None:
             pass
 
@@ -5331,6 +5426,7 @@ class PrefixAlarms(Message[_PrefixAlarmsFields]):
         late: int
         failed: int
         late_causes: list[LateAlarmCause]
+        retrying: int
 
 _LateAlarmCauseFields: TypeAlias = Literal["text", "count", "key", "error"]
 
@@ -5386,7 +5482,7 @@ class LateAlarmCause(Message[_LateAlarmCauseFields]):
         key: str
         error: str
 
-_AlarmsRequestFields: TypeAlias = Literal["prefix", "phases", "after", "limit"]
+_AlarmsRequestFields: TypeAlias = Literal["prefix", "phases", "after", "limit", "retrying"]
 
 class AlarmsRequest(Message[_AlarmsRequestFields]):
     """
@@ -5414,14 +5510,20 @@ class AlarmsRequest(Message[_AlarmsRequestFields]):
             string after = 3;
             ```
         limit:
-            Maximum alarms in the response, at most 1,000. 0: 100.
+            Maximum alarms in the response, at most 1,000. 0: 100. A page exceeds it by the further alarms of its last key.
 
             ```proto
             uint32 limit = 4;
             ```
+        retrying:
+            True selects the retrying alarms too, or only these if `phases` is empty. A node before 0.8.0 ignores it.
+
+            ```proto
+            optional bool retrying = 5;
+            ```
     """
 
-    __slots__ = ("prefix", "phases", "after", "limit")
+    __slots__ = ("prefix", "phases", "after", "limit", "retrying")
 
     if TYPE_CHECKING:
 
@@ -5432,6 +5534,7 @@ class AlarmsRequest(Message[_AlarmsRequestFields]):
             phases: list[AlarmPhase] | None = None,
             after: str = "",
             limit: int = 0,
+            retrying: bool | None = None,
         ) -> None:
             pass
 
@@ -5439,6 +5542,7 @@ class AlarmsRequest(Message[_AlarmsRequestFields]):
         phases: list[AlarmPhase]
         after: str
         limit: int
+        retrying: bool
 
 _AlarmsResponseFields: TypeAlias = Literal["alarms", "next"]
 
@@ -5478,11 +5582,11 @@ class AlarmsResponse(Message[_AlarmsResponseFields]):
         alarms: list[AlarmStatus]
         next: str
 
-_AlarmStatusFields: TypeAlias = Literal["key", "phase", "time", "attempts", "error"]
+_AlarmStatusFields: TypeAlias = Literal["key", "phase", "time", "attempts", "error", "name", "retrying"]
 
 class AlarmStatus(Message[_AlarmStatusFields]):
     """
-    The alarm of one key.
+    One alarm of a key.
 
     ```proto
     message hedgerow.v1.AlarmStatus
@@ -5500,7 +5604,7 @@ class AlarmStatus(Message[_AlarmStatusFields]):
             hedgerow.v1.AlarmPhase phase = 2;
             ```
         time:
-            Time of the next attempt. Absent if the alarm has failed.
+            Time of the next attempt. Absent if there is none.
 
             ```proto
             optional google.protobuf.Timestamp time = 3;
@@ -5517,9 +5621,21 @@ class AlarmStatus(Message[_AlarmStatusFields]):
             ```proto
             string error = 5;
             ```
+        name:
+            Absent or empty: the alarm without a name.
+
+            ```proto
+            optional string name = 6;
+            ```
+        retrying:
+            Whether the alarm has failed twice or more, and is not yet in ALARM_PHASE_FAILED.
+
+            ```proto
+            optional bool retrying = 7;
+            ```
     """
 
-    __slots__ = ("key", "phase", "time", "attempts", "error")
+    __slots__ = ("key", "phase", "time", "attempts", "error", "name", "retrying")
 
     if TYPE_CHECKING:
 
@@ -5531,6 +5647,8 @@ class AlarmStatus(Message[_AlarmStatusFields]):
             time: Timestamp | None = None,
             attempts: int = 0,
             error: str = "",
+            name: str | None = None,
+            retrying: bool | None = None,
         ) -> None:
             pass
 
@@ -5539,6 +5657,8 @@ class AlarmStatus(Message[_AlarmStatusFields]):
         time: Timestamp | None
         attempts: int
         error: str
+        name: str
+        retrying: bool
 
 _RetryAlarmsRequestFields: TypeAlias = Literal["prefix", "after"]
 
@@ -7716,7 +7836,7 @@ class StateHandlers(Message[_StateHandlersFields]):
 
         handlers: list[StateHandler]
 
-_StateHandlerFields: TypeAlias = Literal["prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms"]
+_StateHandlerFields: TypeAlias = Literal["prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms", "named_alarms"]
 
 class StateHandler(Message[_StateHandlerFields]):
     """
@@ -7755,9 +7875,15 @@ class StateHandler(Message[_StateHandlerFields]):
             ```proto
             optional uint32 max_concurrent_alarms = 5;
             ```
+        named_alarms:
+            The handler's named alarms. They do not depend on `handles_alarm`.
+
+            ```proto
+            optional hedgerow.v1.NamedAlarmHandlers named_alarms = 6;
+            ```
     """
 
-    __slots__ = ("prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms")
+    __slots__ = ("prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms", "named_alarms")
 
     if TYPE_CHECKING:
 
@@ -7769,6 +7895,7 @@ class StateHandler(Message[_StateHandlerFields]):
             alarm_timeout_ms: int = 0,
             version: int | None = None,
             max_concurrent_alarms: int | None = None,
+            named_alarms: NamedAlarmHandlers | None = None,
         ) -> None:
             pass
 
@@ -7777,8 +7904,103 @@ class StateHandler(Message[_StateHandlerFields]):
         alarm_timeout_ms: int
         version: int
         max_concurrent_alarms: int
+        named_alarms: NamedAlarmHandlers | None
 
-_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions", "relays_streams"]
+_NamedAlarmHandlersFields: TypeAlias = Literal["handlers"]
+
+class NamedAlarmHandlers(Message[_NamedAlarmHandlersFields]):
+    """
+    ```proto
+    message hedgerow.v1.NamedAlarmHandlers
+    ```
+
+    Attributes:
+        handlers:
+            At most 16, with different names.
+
+            ```proto
+            repeated hedgerow.v1.NamedAlarmHandler handlers = 1;
+            ```
+    """
+
+    __slots__ = ("handlers",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            handlers: list[NamedAlarmHandler] | None = None,
+        ) -> None:
+            pass
+
+        handlers: list[NamedAlarmHandler]
+
+_NamedAlarmHandlerFields: TypeAlias = Literal["name", "attempts", "first_pause_ms", "longest_pause_ms", "timeout_ms"]
+
+class NamedAlarmHandler(Message[_NamedAlarmHandlerFields]):
+    """
+    A named alarm with its retry policy. The node does not store the policy. Each number is from 1 to 2^31 - 1.
+
+    ```proto
+    message hedgerow.v1.NamedAlarmHandler
+    ```
+
+    Attributes:
+        name:
+            Up to 64 ASCII letters, digits, `_` and `-`. It begins with a letter.
+
+            ```proto
+            string name = 1;
+            ```
+        attempts:
+            Attempts in all, including the first. Absent: no limit.
+
+            ```proto
+            optional uint32 attempts = 2;
+            ```
+        first_pause_ms:
+            Milliseconds after the first failed attempt. The pause doubles. Absent: 1,000, or the longest pause if that is less.
+
+            ```proto
+            optional uint32 first_pause_ms = 3;
+            ```
+        longest_pause_ms:
+            Maximum of the pause. Absent: 600,000, or the first pause if that is more.
+
+            ```proto
+            optional uint32 longest_pause_ms = 4;
+            ```
+        timeout_ms:
+            Milliseconds after which an attempt is canceled, and counts as failed. Absent: 30,000.
+
+            ```proto
+            optional uint32 timeout_ms = 5;
+            ```
+    """
+
+    __slots__ = ("name", "attempts", "first_pause_ms", "longest_pause_ms", "timeout_ms")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            name: str = "",
+            attempts: int | None = None,
+            first_pause_ms: int | None = None,
+            longest_pause_ms: int | None = None,
+            timeout_ms: int | None = None,
+        ) -> None:
+            pass
+
+        name: str
+        attempts: int
+        first_pause_ms: int
+        longest_pause_ms: int
+        timeout_ms: int
+
+_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions", "relays_streams", "runs_named_alarms"]
 
 class AttachResponse(Message[_AttachResponseFields]):
     """
@@ -7853,9 +8075,15 @@ class AttachResponse(Message[_AttachResponseFields]):
             ```proto
             optional bool relays_streams = 11;
             ```
+        runs_named_alarms:
+            True confirms StateHandler.named_alarms. A node before 0.8.0 ignores them: detach if the user declared one.
+
+            ```proto
+            optional bool runs_named_alarms = 12;
+            ```
     """
 
-    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions", "relays_streams")
+    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes", "runs_steps", "checks_state_versions", "relays_streams", "runs_named_alarms")
 
     if TYPE_CHECKING:
 
@@ -7873,6 +8101,7 @@ class AttachResponse(Message[_AttachResponseFields]):
             runs_steps: bool | None = None,
             checks_state_versions: bool | None = None,
             relays_streams: bool | None = None,
+            runs_named_alarms: bool | None = None,
         ) -> None:
             pass
 
@@ -7887,6 +8116,7 @@ class AttachResponse(Message[_AttachResponseFields]):
         runs_steps: bool
         checks_state_versions: bool
         relays_streams: bool
+        runs_named_alarms: bool
 
 _RenewAttachmentRequestFields: TypeAlias = Literal["attachment", "sequence", "applied", "in_use", "roles", "task_failures"]
 
@@ -8515,7 +8745,7 @@ class DeliveredStream(Message[_DeliveredStreamFields]):
         metadata: dict[str, str]
         batch_bytes: int
 
-_StepInputFields: TypeAlias = Literal["prefix", "state", "is_alarm", "alarm_time", "time_ms"]
+_StepInputFields: TypeAlias = Literal["prefix", "state", "is_alarm", "alarm_time", "time_ms", "alarm_name", "named_alarms"]
 
 class StepInput(Message[_StepInputFields]):
     """
@@ -8539,13 +8769,13 @@ class StepInput(Message[_StepInputFields]):
             optional string state = 2;
             ```
         is_alarm:
-            Whether the key's alarm rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+            Whether one of the key's alarms rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
 
             ```proto
             bool is_alarm = 3;
             ```
         alarm_time:
-            Time of the key's pending alarm. Absent if there is none, if it has failed, and while it rings.
+            Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it rings.
 
             ```proto
             optional google.protobuf.Timestamp alarm_time = 4;
@@ -8556,9 +8786,21 @@ class StepInput(Message[_StepInputFields]):
             ```proto
             optional double time_ms = 5;
             ```
+        alarm_name:
+            With `is_alarm`: the name of the alarm, which the handler has declared. Absent: the alarm without a name.
+
+            ```proto
+            optional string alarm_name = 6;
+            ```
+        named_alarms:
+            Present whenever the handler declares named alarms.
+
+            ```proto
+            optional hedgerow.v1.NamedAlarmTimes named_alarms = 7;
+            ```
     """
 
-    __slots__ = ("prefix", "state", "is_alarm", "alarm_time", "time_ms")
+    __slots__ = ("prefix", "state", "is_alarm", "alarm_time", "time_ms", "alarm_name", "named_alarms")
 
     if TYPE_CHECKING:
 
@@ -8570,6 +8812,8 @@ class StepInput(Message[_StepInputFields]):
             is_alarm: bool = False,
             alarm_time: Timestamp | None = None,
             time_ms: float | None = None,
+            alarm_name: str | None = None,
+            named_alarms: NamedAlarmTimes | None = None,
         ) -> None:
             pass
 
@@ -8578,8 +8822,76 @@ class StepInput(Message[_StepInputFields]):
         is_alarm: bool
         alarm_time: Timestamp | None
         time_ms: float
+        alarm_name: str
+        named_alarms: NamedAlarmTimes | None
 
-_StepChangeFields: TypeAlias = Literal["state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms"]
+_NamedAlarmTimesFields: TypeAlias = Literal["times"]
+
+class NamedAlarmTimes(Message[_NamedAlarmTimesFields]):
+    """
+    ```proto
+    message hedgerow.v1.NamedAlarmTimes
+    ```
+
+    Attributes:
+        times:
+            The key's named alarms that have a next attempt, except the one that rings.
+
+            ```proto
+            repeated hedgerow.v1.NamedAlarmTime times = 1;
+            ```
+    """
+
+    __slots__ = ("times",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            times: list[NamedAlarmTime] | None = None,
+        ) -> None:
+            pass
+
+        times: list[NamedAlarmTime]
+
+_NamedAlarmTimeFields: TypeAlias = Literal["name", "at_ms"]
+
+class NamedAlarmTime(Message[_NamedAlarmTimeFields]):
+    """
+    ```proto
+    message hedgerow.v1.NamedAlarmTime
+    ```
+
+    Attributes:
+        name:
+            ```proto
+            string name = 1;
+            ```
+        at_ms:
+            Milliseconds since the epoch.
+
+            ```proto
+            double at_ms = 2;
+            ```
+    """
+
+    __slots__ = ("name", "at_ms")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            name: str = "",
+            at_ms: float = 0,
+        ) -> None:
+            pass
+
+        name: str
+        at_ms: float
+
+_StepChangeFields: TypeAlias = Literal["state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms", "named_alarms"]
 
 class StepChange(Message[_StepChangeFields]):
     """
@@ -8610,7 +8922,7 @@ class StepChange(Message[_StepChangeFields]):
             bool cancel_alarm = 3;
             ```
         delete:
-            Deletes the state and the alarm. Excludes the other fields.
+            Deletes the state and all alarms. Excludes the other fields.
 
             ```proto
             bool delete = 4;
@@ -8622,9 +8934,15 @@ class StepChange(Message[_StepChangeFields]):
             ```proto
             optional double alarm_at_ms = 5;
             ```
+        named_alarms:
+            The changes of named alarms. The fields above concern only the alarm without a name.
+
+            ```proto
+            optional hedgerow.v1.NamedAlarmChanges named_alarms = 6;
+            ```
     """
 
-    __slots__ = ("state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms")
+    __slots__ = ("state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms", "named_alarms")
 
     if TYPE_CHECKING:
 
@@ -8636,6 +8954,7 @@ class StepChange(Message[_StepChangeFields]):
             cancel_alarm: bool = False,
             delete: bool = False,
             alarm_at_ms: float | None = None,
+            named_alarms: NamedAlarmChanges | None = None,
         ) -> None:
             pass
 
@@ -8644,6 +8963,86 @@ class StepChange(Message[_StepChangeFields]):
         cancel_alarm: bool
         delete: bool
         alarm_at_ms: float
+        named_alarms: NamedAlarmChanges | None
+
+_NamedAlarmChangesFields: TypeAlias = Literal["changes"]
+
+class NamedAlarmChanges(Message[_NamedAlarmChangesFields]):
+    """
+    ```proto
+    message hedgerow.v1.NamedAlarmChanges
+    ```
+
+    Attributes:
+        changes:
+            At most one for each name.
+
+            ```proto
+            repeated hedgerow.v1.NamedAlarmChange changes = 1;
+            ```
+    """
+
+    __slots__ = ("changes",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            changes: list[NamedAlarmChange] | None = None,
+        ) -> None:
+            pass
+
+        changes: list[NamedAlarmChange]
+
+_NamedAlarmChangeFields: TypeAlias = Literal["name", "alarm_in_ms", "alarm_at_ms", "cancel_alarm"]
+
+class NamedAlarmChange(Message[_NamedAlarmChangeFields]):
+    """
+    Sets or cancels one named alarm, as the fields of StepChange with these names do. The step fails if it sets a name that
+    its handler does not declare. A handler that declares a name may cancel any.
+
+    ```proto
+    message hedgerow.v1.NamedAlarmChange
+    ```
+
+    Attributes:
+        name:
+            ```proto
+            string name = 1;
+            ```
+        alarm_in_ms:
+            ```proto
+            optional double alarm_in_ms = 2;
+            ```
+        alarm_at_ms:
+            ```proto
+            optional double alarm_at_ms = 3;
+            ```
+        cancel_alarm:
+            ```proto
+            bool cancel_alarm = 4;
+            ```
+    """
+
+    __slots__ = ("name", "alarm_in_ms", "alarm_at_ms", "cancel_alarm")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            name: str = "",
+            alarm_in_ms: float | None = None,
+            alarm_at_ms: float | None = None,
+            cancel_alarm: bool = False,
+        ) -> None:
+            pass
+
+        name: str
+        alarm_in_ms: float
+        alarm_at_ms: float
+        cancel_alarm: bool
 
 _RejectionFields: TypeAlias = Literal["code", "text"]
 
@@ -9087,7 +9486,7 @@ class AlarmPhase(Enum):
             ALARM_PHASE_LATE = 2
             ```
         FAILED:
-            The alarm rings no more until RetryAlarms.
+            The alarm rings no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
 
             ```proto
             ALARM_PHASE_FAILED = 3
@@ -9137,7 +9536,7 @@ class DeliveryKind(Enum):
 
 
 _DESC = file_desc(
-    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xd3\x04\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n\x0chandler_gaps\x18\r \x03(\x0b2\x17.hedgerow.v1.HandlerGapR\x0bhandlerGaps\x12\x19\n\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01B\n\n\x08_problemB\t\n\x07_attachB\x08\n\x06_scope"b\n\nHandlerGap\x12\x12\n\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xb5\x03\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x12#\n\rtoken_problem\x18\t \x01(\tR\x0ctokenProblem\x12\x16\n\x06scopes\x18\n \x01(\rR\x06scopes\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"\x93\x01\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05error\x12"\n\nerror_code\x18\x04 \x01(\tH\x01R\terrorCode\x88\x01\x01B\t\n\x07outcomeB\r\n\x0b_error_code"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"=\n\tByteBatch\x12\x16\n\x06values\x18\x01 \x01(\x0cR\x06values\x12\x18\n\x07offsets\x18\x02 \x01(\x0cR\x07offsets"\xd0\x01\n\x11OpenStreamRequest\x12H\n\x08metadata\x18\x01 \x03(\x0b2,.hedgerow.v1.OpenStreamRequest.MetadataEntryR\x08metadata\x124\n\x07members\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StreamMembersR\x07members\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"N\n\rStreamMembers\x12\x1b\n\tskip_self\x18\x01 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x02 \x03(\tR\nonlySendTo"y\n\x12OpenStreamResponse\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes"\xb6\x01\n\x12WriteStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x122\n\x08messages\x18\x03 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x12\x10\n\x03end\x18\x04 \x01(\x08R\x03end\x12\x1b\n\x06offers\x18\x05 \x01(\x08H\x00R\x06offers\x88\x01\x01B\t\n\x07_offers"~\n\x13WriteStreamResponse\x12\x1a\n\x08accepted\x18\x01 \x01(\x08R\x08accepted\x12\x16\n\x06closed\x18\x02 \x01(\x08R\x06closed\x12\x12\n\x04full\x18\x03 \x01(\x08R\x04full\x12\x1f\n\x0bbatch_bytes\x18\x04 \x01(\rR\nbatchBytes"\xb1\x01\n\x11ReadStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x1f\n\x08received\x18\x03 \x01(\x04H\x00R\x08received\x88\x01\x01\x12(\n\roffered_bytes\x18\x04 \x01(\rH\x01R\x0cofferedBytes\x88\x01\x01B\x0b\n\t_receivedB\x10\n\x0e_offered_bytes"\xd8\x01\n\x12ReadStreamResponse\x12-\n\x05parts\x18\x01 \x03(\x0b2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n\x03end\x18\x02 \x01(\x08R\x03end\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure\x12\x12\n\x04idle\x18\x04 \x01(\x08R\x04idle\x12#\n\rwants_receipt\x18\x05 \x01(\x08R\x0cwantsReceipt\x12\x12\n\x04full\x18\x06 \x01(\x08R\x04full"/\n\x13AwaitStreamsRequest\x12\x18\n\x07streams\x18\x01 \x03(\tR\x07streams",\n\x14AwaitStreamsResponse\x12\x14\n\x05ready\x18\x01 \x03(\tR\x05ready"\x8a\x01\n\nStreamPart\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x122\n\x08messages\x18\x02 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure",\n\x12CloseStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream"\x15\n\x13CloseStreamResponse"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"3\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes"R\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory".\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"\xaa\x01\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n\x0blate_causes\x18\x05 \x03(\x0b2\x1b.hedgerow.v1.LateAlarmCauseR\nlateCauses"b\n\x0eLateAlarmCause\x12\x12\n\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\x84\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xb0\x01\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error"B\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after"C\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\x93\x05\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach\x12\x1b\n\x06handle\x18\x0c \x01(\tH\x00R\x06handle\x88\x01\x01\x12-\n\x10max_record_bytes\x18\r \x01(\rH\x01R\x0emaxRecordBytes\x88\x01\x01\x12$\n\x0bmemory_used\x18\x0e \x01(\x04H\x02R\nmemoryUsed\x88\x01\x01\x12 \n\tdisk_used\x18\x0f \x01(\x04H\x03R\x08diskUsed\x88\x01\x01B\t\n\x07_handleB\x13\n\x11_max_record_bytesB\x0e\n\x0c_memory_usedB\x0c\n\n_disk_used"i\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n\x08segments\x18\x03 \x01(\rH\x00R\x08segments\x88\x01\x01B\x0b\n\t_segments":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"X\n\x10SpillOpenRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits"C\n\x11SpillOpenResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"(\n\x10SpillFindRequest\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store"C\n\x11SpillFindResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"\x8c\x01\n\x12SpillAppendRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x16\n\x06writer\x18\x02 \x01(\x04R\x06writer\x12\x14\n\x05first\x18\x03 \x01(\x04R\x05first\x120\n\x07records\x18\x04 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records"-\n\x13SpillAppendResponse\x12\x16\n\x06writer\x18\x01 \x01(\x04R\x06writer"[\n\x11SpillFetchRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from\x12\x13\n\x02to\x18\x03 \x01(\x04H\x00R\x02to\x88\x01\x01B\x05\n\x03_to"V\n\x12SpillFetchResponse\x120\n\x07records\x18\x01 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to"*\n\x10SpillFreeRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle"\x13\n\x11SpillFreeResponse"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xae\x01\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\x12,\n\x0fallows_unserved\x18\x03 \x01(\x08H\x00R\x0eallowsUnserved\x88\x01\x01B\x12\n\x10_allows_unserved"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"\xf3\x01\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n\x07version\x18\x04 \x01(\rH\x00R\x07version\x88\x01\x01\x127\n\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01B\n\n\x08_versionB\x18\n\x16_max_concurrent_alarms"\xdf\x03\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01\x127\n\x15checks_state_versions\x18\n \x01(\x08H\x01R\x13checksStateVersions\x88\x01\x01\x12*\n\x0erelays_streams\x18\x0b \x01(\x08H\x02R\rrelaysStreams\x88\x01\x01B\r\n\x0b_runs_stepsB\x18\n\x16_checks_state_versionsB\x11\n\x0f_relays_streams"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\xc0\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x1f\n\x08unserved\x18\x06 \x01(\tH\x00R\x08unserved\x88\x01\x01B\x0b\n\t_unserved"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x85\x03\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01\x12*\n\x0ehandles_stream\x18\x07 \x01(\x08H\x01R\rhandlesStream\x88\x01\x01\x12=\n\x18handles_stream_broadcast\x18\x08 \x01(\x08H\x02R\x16handlesStreamBroadcast\x88\x01\x01B\x12\n\x10_has_leader_taskB\x11\n\x0f_handles_streamB\x1b\n\x19_handles_stream_broadcast"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xbe\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step\x124\n\x06stream\x18\x0f \x01(\x0b2\x1c.hedgerow.v1.DeliveredStreamR\x06stream"\xc7\x01\n\x0fDeliveredStream\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12F\n\x08metadata\x18\x02 \x03(\x0b2*.hedgerow.v1.DeliveredStream.MetadataEntryR\x08metadata\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xc8\x01\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n\x07time_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01B\x08\n\x06_stateB\n\n\x08_time_ms"\xd6\x01\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06delete\x12#\n\x0balarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01B\x08\n\x06_stateB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xe9\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06changeB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xb2\x02\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejectionB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xdb,\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12M\n\nOpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n\x0bWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n\nReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12S\n\x0cAwaitStreams\x12 .hedgerow.v1.AwaitStreamsRequest\x1a!.hedgerow.v1.AwaitStreamsResponse\x12P\n\x0bCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12J\n\tSpillOpen\x12\x1d.hedgerow.v1.SpillOpenRequest\x1a\x1e.hedgerow.v1.SpillOpenResponse\x12J\n\tSpillFind\x12\x1d.hedgerow.v1.SpillFindRequest\x1a\x1e.hedgerow.v1.SpillFindResponse\x12P\n\x0bSpillAppend\x12\x1f.hedgerow.v1.SpillAppendRequest\x1a .hedgerow.v1.SpillAppendResponse\x12M\n\nSpillFetch\x12\x1e.hedgerow.v1.SpillFetchRequest\x1a\x1f.hedgerow.v1.SpillFetchResponse\x12J\n\tSpillFree\x12\x1d.hedgerow.v1.SpillFreeRequest\x1a\x1e.hedgerow.v1.SpillFreeResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
+    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xe0\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processes"\xd3\x04\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n\x0chandler_gaps\x18\r \x03(\x0b2\x17.hedgerow.v1.HandlerGapR\x0bhandlerGaps\x12\x19\n\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01B\n\n\x08_problemB\t\n\x07_attachB\x08\n\x06_scope"b\n\nHandlerGap\x12\x12\n\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix"r\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner"\xe6\x01\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n\x15_last_handler_failure"\x97\x01\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xb5\x03\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x12#\n\rtoken_problem\x18\t \x01(\tR\x0ctokenProblem\x12\x16\n\x06scopes\x18\n \x01(\rR\x06scopes\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"\xab\x01\n\x16SendToOwnerOnceRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x120\n\x06id_ttl\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05idTtlB\n\n\x08_callers"-\n\x17SendToOwnerOnceResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"\x93\x01\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05error\x12"\n\nerror_code\x18\x04 \x01(\tH\x01R\terrorCode\x88\x01\x01B\t\n\x07outcomeB\r\n\x0b_error_code"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"=\n\tByteBatch\x12\x16\n\x06values\x18\x01 \x01(\x0cR\x06values\x12\x18\n\x07offsets\x18\x02 \x01(\x0cR\x07offsets"\xd0\x01\n\x11OpenStreamRequest\x12H\n\x08metadata\x18\x01 \x03(\x0b2,.hedgerow.v1.OpenStreamRequest.MetadataEntryR\x08metadata\x124\n\x07members\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StreamMembersR\x07members\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"N\n\rStreamMembers\x12\x1b\n\tskip_self\x18\x01 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x02 \x03(\tR\nonlySendTo"y\n\x12OpenStreamResponse\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes"\xb6\x01\n\x12WriteStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x122\n\x08messages\x18\x03 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x12\x10\n\x03end\x18\x04 \x01(\x08R\x03end\x12\x1b\n\x06offers\x18\x05 \x01(\x08H\x00R\x06offers\x88\x01\x01B\t\n\x07_offers"~\n\x13WriteStreamResponse\x12\x1a\n\x08accepted\x18\x01 \x01(\x08R\x08accepted\x12\x16\n\x06closed\x18\x02 \x01(\x08R\x06closed\x12\x12\n\x04full\x18\x03 \x01(\x08R\x04full\x12\x1f\n\x0bbatch_bytes\x18\x04 \x01(\rR\nbatchBytes"\xb1\x01\n\x11ReadStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x1f\n\x08received\x18\x03 \x01(\x04H\x00R\x08received\x88\x01\x01\x12(\n\roffered_bytes\x18\x04 \x01(\rH\x01R\x0cofferedBytes\x88\x01\x01B\x0b\n\t_receivedB\x10\n\x0e_offered_bytes"\xd8\x01\n\x12ReadStreamResponse\x12-\n\x05parts\x18\x01 \x03(\x0b2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n\x03end\x18\x02 \x01(\x08R\x03end\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure\x12\x12\n\x04idle\x18\x04 \x01(\x08R\x04idle\x12#\n\rwants_receipt\x18\x05 \x01(\x08R\x0cwantsReceipt\x12\x12\n\x04full\x18\x06 \x01(\x08R\x04full"/\n\x13AwaitStreamsRequest\x12\x18\n\x07streams\x18\x01 \x03(\tR\x07streams",\n\x14AwaitStreamsResponse\x12\x14\n\x05ready\x18\x01 \x03(\tR\x05ready"\x8a\x01\n\nStreamPart\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x122\n\x08messages\x18\x02 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure",\n\x12CloseStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream"\x15\n\x13CloseStreamResponse"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"H\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"9\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"3\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes"R\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory".\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"\xd8\x01\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n\x0blate_causes\x18\x05 \x03(\x0b2\x1b.hedgerow.v1.LateAlarmCauseR\nlateCauses\x12\x1f\n\x08retrying\x18\x06 \x01(\rH\x00R\x08retrying\x88\x01\x01B\x0b\n\t_retrying"b\n\x0eLateAlarmCause\x12\x12\n\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\xb2\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1f\n\x08retrying\x18\x05 \x01(\x08H\x00R\x08retrying\x88\x01\x01B\x0b\n\t_retrying"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\x80\x02\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error\x12\x17\n\x04name\x18\x06 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1f\n\x08retrying\x18\x07 \x01(\x08H\x01R\x08retrying\x88\x01\x01B\x07\n\x05_nameB\x0b\n\t_retrying"B\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after"C\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xe1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_at"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\x93\x05\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach\x12\x1b\n\x06handle\x18\x0c \x01(\tH\x00R\x06handle\x88\x01\x01\x12-\n\x10max_record_bytes\x18\r \x01(\rH\x01R\x0emaxRecordBytes\x88\x01\x01\x12$\n\x0bmemory_used\x18\x0e \x01(\x04H\x02R\nmemoryUsed\x88\x01\x01\x12 \n\tdisk_used\x18\x0f \x01(\x04H\x03R\x08diskUsed\x88\x01\x01B\t\n\x07_handleB\x13\n\x11_max_record_bytesB\x0e\n\x0c_memory_usedB\x0c\n\n_disk_used"i\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n\x08segments\x18\x03 \x01(\rH\x00R\x08segments\x88\x01\x01B\x0b\n\t_segments":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"X\n\x10SpillOpenRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits"C\n\x11SpillOpenResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"(\n\x10SpillFindRequest\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store"C\n\x11SpillFindResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"\x8c\x01\n\x12SpillAppendRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x16\n\x06writer\x18\x02 \x01(\x04R\x06writer\x12\x14\n\x05first\x18\x03 \x01(\x04R\x05first\x120\n\x07records\x18\x04 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records"-\n\x13SpillAppendResponse\x12\x16\n\x06writer\x18\x01 \x01(\x04R\x06writer"[\n\x11SpillFetchRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from\x12\x13\n\x02to\x18\x03 \x01(\x04H\x00R\x02to\x88\x01\x01B\x05\n\x03_to"V\n\x12SpillFetchResponse\x120\n\x07records\x18\x01 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to"*\n\x10SpillFreeRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle"\x13\n\x11SpillFreeResponse"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xae\x01\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\x12,\n\x0fallows_unserved\x18\x03 \x01(\x08H\x00R\x0eallowsUnserved\x88\x01\x01B\x12\n\x10_allows_unserved"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"\xb7\x02\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n\x07version\x18\x04 \x01(\rH\x00R\x07version\x88\x01\x01\x127\n\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01\x12B\n\x0cnamed_alarms\x18\x06 \x01(\x0b2\x1f.hedgerow.v1.NamedAlarmHandlersR\x0bnamedAlarmsB\n\n\x08_versionB\x18\n\x16_max_concurrent_alarms"P\n\x12NamedAlarmHandlers\x12:\n\x08handlers\x18\x01 \x03(\x0b2\x1e.hedgerow.v1.NamedAlarmHandlerR\x08handlers"\x8a\x02\n\x11NamedAlarmHandler\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n\x08attempts\x18\x02 \x01(\rH\x00R\x08attempts\x88\x01\x01\x12)\n\x0efirst_pause_ms\x18\x03 \x01(\rH\x01R\x0cfirstPauseMs\x88\x01\x01\x12-\n\x10longest_pause_ms\x18\x04 \x01(\rH\x02R\x0elongestPauseMs\x88\x01\x01\x12"\n\ntimeout_ms\x18\x05 \x01(\rH\x03R\ttimeoutMs\x88\x01\x01B\x0b\n\t_attemptsB\x11\n\x0f_first_pause_msB\x13\n\x11_longest_pause_msB\r\n\x0b_timeout_ms"\xa6\x04\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01\x127\n\x15checks_state_versions\x18\n \x01(\x08H\x01R\x13checksStateVersions\x88\x01\x01\x12*\n\x0erelays_streams\x18\x0b \x01(\x08H\x02R\rrelaysStreams\x88\x01\x01\x12/\n\x11runs_named_alarms\x18\x0c \x01(\x08H\x03R\x0frunsNamedAlarms\x88\x01\x01B\r\n\x0b_runs_stepsB\x18\n\x16_checks_state_versionsB\x11\n\x0f_relays_streamsB\x14\n\x12_runs_named_alarms"\x8b\x02\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\xc0\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x1f\n\x08unserved\x18\x06 \x01(\tH\x00R\x08unserved\x88\x01\x01B\x0b\n\t_unserved"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x85\x03\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01\x12*\n\x0ehandles_stream\x18\x07 \x01(\x08H\x01R\rhandlesStream\x88\x01\x01\x12=\n\x18handles_stream_broadcast\x18\x08 \x01(\x08H\x02R\x16handlesStreamBroadcast\x88\x01\x01B\x12\n\x10_has_leader_taskB\x11\n\x0f_handles_streamB\x1b\n\x19_handles_stream_broadcast"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xbe\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step\x124\n\x06stream\x18\x0f \x01(\x0b2\x1c.hedgerow.v1.DeliveredStreamR\x06stream"\xc7\x01\n\x0fDeliveredStream\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12F\n\x08metadata\x18\x02 \x03(\x0b2*.hedgerow.v1.DeliveredStream.MetadataEntryR\x08metadata\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xbc\x02\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n\x07time_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01\x12"\n\nalarm_name\x18\x06 \x01(\tH\x02R\talarmName\x88\x01\x01\x12?\n\x0cnamed_alarms\x18\x07 \x01(\x0b2\x1c.hedgerow.v1.NamedAlarmTimesR\x0bnamedAlarmsB\x08\n\x06_stateB\n\n\x08_time_msB\r\n\x0b_alarm_name"D\n\x0fNamedAlarmTimes\x121\n\x05times\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.NamedAlarmTimeR\x05times"9\n\x0eNamedAlarmTime\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n\x05at_ms\x18\x02 \x01(\x01R\x04atMs"\x99\x02\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06delete\x12#\n\x0balarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01\x12A\n\x0cnamed_alarms\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.NamedAlarmChangesR\x0bnamedAlarmsB\x08\n\x06_stateB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"L\n\x11NamedAlarmChanges\x127\n\x07changes\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.NamedAlarmChangeR\x07changes"\xb3\x01\n\x10NamedAlarmChange\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x00R\talarmInMs\x88\x01\x01\x12#\n\x0balarm_at_ms\x18\x03 \x01(\x01H\x01R\talarmAtMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x04 \x01(\x08R\x0bcancelAlarmB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xe9\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06changeB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xb2\x02\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejectionB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xb9-\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12\\\n\x0fSendToOwnerOnce\x12#.hedgerow.v1.SendToOwnerOnceRequest\x1a$.hedgerow.v1.SendToOwnerOnceResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12M\n\nOpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n\x0bWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n\nReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12S\n\x0cAwaitStreams\x12 .hedgerow.v1.AwaitStreamsRequest\x1a!.hedgerow.v1.AwaitStreamsResponse\x12P\n\x0bCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12J\n\tSpillOpen\x12\x1d.hedgerow.v1.SpillOpenRequest\x1a\x1e.hedgerow.v1.SpillOpenResponse\x12J\n\tSpillFind\x12\x1d.hedgerow.v1.SpillFindRequest\x1a\x1e.hedgerow.v1.SpillFindResponse\x12P\n\x0bSpillAppend\x12\x1f.hedgerow.v1.SpillAppendRequest\x1a .hedgerow.v1.SpillAppendResponse\x12M\n\nSpillFetch\x12\x1e.hedgerow.v1.SpillFetchRequest\x1a\x1f.hedgerow.v1.SpillFetchResponse\x12J\n\tSpillFree\x12\x1d.hedgerow.v1.SpillFreeRequest\x1a\x1e.hedgerow.v1.SpillFreeResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
     [
         duration_pb.desc(),
         timestamp_pb.desc(),
@@ -9184,6 +9583,8 @@ _DESC = file_desc(
         "OwnerResponse": OwnerResponse,
         "SendToOwnerRequest": SendToOwnerRequest,
         "SendToOwnerResponse": SendToOwnerResponse,
+        "SendToOwnerOnceRequest": SendToOwnerOnceRequest,
+        "SendToOwnerOnceResponse": SendToOwnerOnceResponse,
         "BroadcastRequest": BroadcastRequest,
         "BroadcastResponse": BroadcastResponse,
         "StreamToLeaderRequest": StreamToLeaderRequest,
@@ -9319,6 +9720,8 @@ _DESC = file_desc(
         "AttachRequest": AttachRequest,
         "StateHandlers": StateHandlers,
         "StateHandler": StateHandler,
+        "NamedAlarmHandlers": NamedAlarmHandlers,
+        "NamedAlarmHandler": NamedAlarmHandler,
         "AttachResponse": AttachResponse,
         "RenewAttachmentRequest": RenewAttachmentRequest,
         "TaskFailures": TaskFailures,
@@ -9330,7 +9733,11 @@ _DESC = file_desc(
         "Delivery": Delivery,
         "DeliveredStream": DeliveredStream,
         "StepInput": StepInput,
+        "NamedAlarmTimes": NamedAlarmTimes,
+        "NamedAlarmTime": NamedAlarmTime,
         "StepChange": StepChange,
+        "NamedAlarmChanges": NamedAlarmChanges,
+        "NamedAlarmChange": NamedAlarmChange,
         "Rejection": Rejection,
         "FinishDeliveriesRequest": FinishDeliveriesRequest,
         "DeliveryResult": DeliveryResult,

@@ -74,6 +74,7 @@ export type {
   MessageContext,
   MessageHandler,
   SendToLeaderOptions,
+  SendToOwnerOptions,
   StreamBroadcastOptions,
   StreamContext,
   StreamHandler,
@@ -88,7 +89,6 @@ export type {
   OwnedChange,
   OwnedKey,
   OwnedObserver,
-  SendToOwnerOptions,
 } from "./api/owners.ts";
 export {
   type ErrorCode,

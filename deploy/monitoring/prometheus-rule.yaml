@@ -222,7 +222,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} have failed, and ring no more.
+            summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} have failed ten times, or for the last time.
             description: '"hedgerow alarms --failed" shows the errors, and "hedgerow alarms retry {{ $labels.prefix }}" runs the alarms again.'
             runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
         # A message may set a failed alarm again before the leader has counted it.

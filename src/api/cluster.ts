@@ -21,8 +21,7 @@ import type {
 } from "./keys.ts";
 import type { ClusterSemaphore, HeldLock, Lock, LockOptions, LockTenure } from "./locks.ts";
 import type { MemberInfo } from "./members.ts";
-import type { BroadcastOptions, BroadcastReply, Bytes } from "./messages.ts";
-import type { SendToOwnerOptions } from "./owners.ts";
+import type { BroadcastOptions, BroadcastReply, Bytes, SendToOwnerOptions } from "./messages.ts";
 import type { Subscription } from "./topics.ts";
 import type {
   Mirror,

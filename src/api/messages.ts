@@ -72,3 +72,14 @@ export interface StreamContext {
   /** Aborts when the stream has ended, for any reason. */
   readonly signal: AbortSignal;
 }
+
+/** Options of `sendToOwner`, and of an actor's calls. */
+export interface SendToOwnerOptions extends CallOptions {
+  /**
+   * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
+   * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later.
+   */
+  readonly id?: string | undefined;
+  /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
+  readonly idTtl?: string | number | undefined;
+}

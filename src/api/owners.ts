@@ -100,14 +100,3 @@ export interface ObserveOwnedOptions {
    */
   readonly initial?: boolean | undefined;
 }
-
-/** Options of `sendToOwner`, and of an actor's calls. */
-export interface SendToOwnerOptions extends CallOptions {
-  /**
-   * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
-   * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later.
-   */
-  readonly id?: string | undefined;
-  /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
-  readonly idTtl?: string | number | undefined;
-}

@@ -5,6 +5,7 @@ import { SETTINGS } from "../node/options/settings.ts";
 import { LOG_FORMATS, LOG_LEVELS } from "../observe/format.ts";
 import type { Config } from "./flag.ts";
 import { DEFAULT_HTTP_ADDR, localListenerUrl } from "./local-listener.ts";
+import { namedAlarms } from "./serve/named-alarms-flag.ts";
 import * as values from "./values.ts";
 
 export const DEFAULT_CALLBACK_GRACE_MS = 60_000;
@@ -101,6 +102,10 @@ export const SERVE_FLAGS = {
     alarmLimit: {
       ...values.alarmLimits,
       help: "maximum alarms of a prefix that the service at --on-key runs at once, plus one that another alarm's call waits for; empty: 192",
+    },
+    namedAlarms: {
+      ...namedAlarms,
+      help: "named alarms of the service at --on-key, each with an optional policy, as in subs/=charge:attempts=5:first-pause=1m",
     },
     stateVersion: {
       ...values.stateVersions,

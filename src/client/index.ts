@@ -69,7 +69,6 @@ export type {
   OwnedChange,
   OwnedKey,
   OwnedObserver,
-  SendToOwnerOptions,
 } from "../api/owners.ts";
 export type {
   BroadcastOptions,
@@ -77,6 +76,7 @@ export type {
   Bytes,
   MessageContext,
   MessageHandler,
+  SendToOwnerOptions,
   StreamBroadcastOptions,
   StreamContext,
   StreamHandler,

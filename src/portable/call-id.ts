@@ -1,6 +1,6 @@
 // The rules of calls with an id that nodes and clients share.
 import { requireTtl } from "../api/checks/keys.ts";
-import type { SendToOwnerOptions } from "../api/owners.ts";
+import type { SendToOwnerOptions } from "../api/messages.ts";
 import { type HedgerowError, usageError } from "../errors.ts";
 import { checkFilled } from "../limits.ts";
 

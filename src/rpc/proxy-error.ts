@@ -40,7 +40,7 @@ export function proxyError(
   headers: Headers,
   body: Uint8Array,
   url: string | null,
-  cause?: Error,
+  cause = new Error(`HTTP status ${status}`),
 ): HedgerowError {
   const [code, fix] = MEANINGS[status] ?? ["outcome_unknown", "check that it is a node's address"];
   const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";

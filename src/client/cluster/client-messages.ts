@@ -1,6 +1,10 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import type { BroadcastOptions, BroadcastReply, Bytes } from "../../api/messages.ts";
-import type { SendToOwnerOptions } from "../../api/owners.ts";
+import type {
+  BroadcastOptions,
+  BroadcastReply,
+  Bytes,
+  SendToOwnerOptions,
+} from "../../api/messages.ts";
 import { HedgerowError } from "../../errors.ts";
 import { callIdOf } from "../../portable/call-id.ts";
 import { interruptedError } from "../../rpc/refusals.ts";

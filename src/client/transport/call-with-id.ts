@@ -46,7 +46,8 @@ export async function sendCallWithId<T>({
 
 function isNodeFailure(thrown: unknown): boolean {
   const { code } = failureOf(thrown);
+  // The error of a connection or a proxy has a cause. One that a node has sent has only its detail.
   const isReported =
-    thrown instanceof ConnectError && thrown.isWireError && thrown.details.length > 0;
+    thrown instanceof ConnectError && thrown.details.length > 0 && thrown.cause === undefined;
   return code === "stopped" || (code === "outcome_unknown" && !isReported);
 }

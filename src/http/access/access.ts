@@ -33,6 +33,7 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   send: "write",
   owner: "read",
   sendToOwner: "write",
+  sendToOwnerOnce: "write",
   broadcast: "write",
   streamToLeader: "write",
   streamBroadcast: "write",

@@ -64,6 +64,7 @@ export const SCOPED_METHODS: {
   delete: { ...REMOVAL },
   purge: { ...REMOVAL },
   sendToOwner: { key: writes },
+  sendToOwnerOnce: { key: writes },
   publish: { messages: each((scope, { topic }) => scope.nameRefusal("write", topic)) },
   subscribe: { topic: reads },
   acquireLock: { name: holdsLock },

@@ -50,9 +50,17 @@ function phaseFromWire(phase: AlarmPhase): AlarmPhaseName {
 function alarmToWire({
   phase,
   at,
+  name,
+  retrying,
   ...same
 }: ListedAlarm): MessageInitShape<typeof AlarmStatusSchema> {
   // Anyone can store a time that no Timestamp can hold.
   const time = at === null ? undefined : timestampFromMs(Math.max(0, Math.round(at)));
-  return { ...same, phase: WIRE_PHASES[phase], time };
+  return {
+    ...same,
+    ...(name !== "" && { name }),
+    ...(retrying && { retrying }),
+    phase: WIRE_PHASES[phase],
+    time,
+  };
 }

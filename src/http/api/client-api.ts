@@ -4,6 +4,7 @@ import {
   type DescService,
   type MessageInitShape,
 } from "@bufbuild/protobuf";
+import { durationMs } from "@bufbuild/protobuf/wkt";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import {
   ConnectError,
@@ -74,7 +75,7 @@ import { timestampOf } from "../../rpc/timestamp.ts";
 import { watchLog, watchMembers, watchPrefix } from "./watches.ts";
 
 const { method: methods } = HedgerowService;
-const { status, get, keys, list, send, owner, sendToOwner } = methods;
+const { status, get, keys, list, send, owner, sendToOwner, sendToOwnerOnce } = methods;
 
 /** The client API of a node. All listeners share one instance, so they also share the holds of their clients. */
 export interface ClientApi {
@@ -113,6 +114,7 @@ const GATED: ReadonlySet<DescMethod> = new Set([
   list,
   send,
   sendToOwner,
+  sendToOwnerOnce,
   methods.spillAppend,
   methods.spillFetch,
 ]);
@@ -177,6 +179,14 @@ export function createClientApi(
         node.sendToOwner(key, data, { timeoutMs, signal }),
       ),
     })),
+    serve(
+      sendToOwnerOnce,
+      async ({ key, data, callers, id, idTtl }, { timeoutMs, signal, headers }) => ({
+        data: await withPassedCallers(callers, headers, () =>
+          node.sendToOwner(key, data, { timeoutMs, signal, id, idTtl: idTtl && durationMs(idTtl) }),
+        ),
+      }),
+    ),
     serve(methods.publish, async (request) => {
       parts.topics.publish(request);
       return {};
@@ -283,8 +293,12 @@ export function createClientApi(
 /** The limit towards which a call of a method in GATED counts. */
 function kindOf(method: DescMethod, request: unknown, call: ServedCall): keyof CallGates {
   if (method === methods.spillAppend || method === methods.spillFetch) return "spill";
-  if (method !== sendToOwner) return method === send ? "messages" : "keys";
-  const callers = passedCallers((request as SendToOwnerRequest).callers, call.headers);
+  if (method !== sendToOwner && method !== sendToOwnerOnce)
+    return method === send ? "messages" : "keys";
+  const callers = passedCallers(
+    (request as Pick<SendToOwnerRequest, "callers">).callers,
+    call.headers,
+  );
   return callers === "" ? "messages" : "nestedMessages";
 }
 

@@ -94,8 +94,8 @@ export interface CommitterOptions {
   readonly self: string;
   readonly onCommit: CommitListener;
   readonly purgeDue: PurgeDue;
-  /** Whether a key is under a state prefix. Default: none is. */
-  readonly hasState?: (key: string) => boolean;
+  /** See StatePrefixes.alarmRootsOf. Default: no key has alarms. */
+  readonly alarmRootsOf?: (key: string) => readonly string[];
   /** Called when the store cannot write a key. */
   readonly onKeyFailure: (error: HedgerowError) => void;
   /** Aborts when the node stops. Queued writes then fail, and are never written. */
@@ -510,7 +510,7 @@ export class Committer {
   }
 }
 
-function rowsOf(write: Write, { self, random, hasState }: CommitterOptions): Entry[] {
+function rowsOf(write: Write, { self, random, alarmRootsOf }: CommitterOptions): Entry[] {
   const rowOf = ({ key, value, mark }: Change, id: string): Entry => ({
     key,
     id,
@@ -522,8 +522,8 @@ function rowsOf(write: Write, { self, random, hasState }: CommitterOptions): Ent
     rows.push(rowOf(due, due.isAppended ? random.id() : NO_APPEND_ID));
   }
   // The write's id may be the user's, which the alarm's key could have already.
-  if (hasState)
-    for (const alarm of droppedAlarms(write, hasState)) rows.push(rowOf(alarm, random.id()));
+  if (alarmRootsOf)
+    for (const alarm of droppedAlarms(write, alarmRootsOf)) rows.push(rowOf(alarm, random.id()));
   return rows;
 }
 

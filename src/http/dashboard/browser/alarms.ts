@@ -189,9 +189,9 @@ function prefixSection(prefix: string): HTMLElement {
     counts
       ? facts({
           Pending: number(pending),
-          Retrying: number(retrying),
           Late: number(late),
           Failed: number(failed),
+          Retrying: number(retrying),
         })
       : null,
     element("ul", { class: "alarms" }, ...(alarms ?? []).map(alarmItem)),

@@ -222,7 +222,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [
       ...inFolder(
         "simulation",
-        "slow/{cluster,attach,feeds,postgres,schedules,states,topics,troubled-alarms}",
+        "slow/{cluster,attach,feeds,ledgers,postgres,schedules,states,topics,troubled-alarms}",
         "late-requests",
         "pool",
       ),

@@ -46,6 +46,7 @@ test("a message with a longer list than any node sends is rejected", () => {
     RenewPermits: { claims: many({ semaphore: "s", owner: "o", grant: "grant" }) },
     FindLockQueues: { names: many("name") },
     RingAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
+    RingNamedAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     FindRunningAlarms: { keys: many("games/1") },
     LocksReleased: { locks: many({ name: "name", token: 1n }) },
   };

@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import { parseAlarm } from "../../src/states/stored-alarm.ts";
+import { formatNamedAlarms, parseAlarm, parseNamedAlarms } from "../../src/states/stored-alarm.ts";
 import { mutateJson, randomJson } from "./kit/json.ts";
 import { rounds, test } from "./kit/rounds.ts";
 
@@ -14,5 +14,18 @@ test("any value of an alarm's key is an alarm with a time, or a failed one with 
     else expect(new Date(at).getTime()).not.toBeNaN();
     expect([attempts, unended].every((count) => Number.isInteger(count) && count > 0)).toBe(true);
     expect(parseAlarm(JSON.stringify(parsed))).toEqual({ ...parsed, ...(at === 0 && { at: 0 }) });
+  });
+});
+
+test("any value of the row of named alarms has at least one name, with a time or an error", async () => {
+  const value = '{"charge":{"at":1700000000000,"attempts":2,"error":"declined"},"renew":{"at":1}}';
+  expect(formatNamedAlarms(parseNamedAlarms(value))).toBe(value);
+  await rounds(1_000, (prng) => {
+    const alarms = parseNamedAlarms(prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, value));
+    expect(alarms.size).toBeGreaterThan(0);
+    for (const [name, { at, error }] of alarms) {
+      expect(name).not.toBe("");
+      expect(at ?? error).toBeDefined();
+    }
   });
 });

@@ -22,8 +22,8 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
     error: expect.stringContaining('"games/"'),
   };
   const prefixes = [
-    { prefix: "games/", pending: 1, late: 1, failed: 0, lateCauses: [cause] },
-    { prefix: "orders/", pending: 1, late: 0, failed: 1 },
+    { prefix: "games/", pending: 1, late: 1, failed: 0, retrying: 0, lateCauses: [cause] },
+    { prefix: "orders/", pending: 1, late: 0, failed: 1, retrying: 0 },
   ];
   await until("the leader counts", async () => {
     const [games, orders] = (await listed()).prefixes;
@@ -37,9 +37,9 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
     { key: "orders/1", phase: "failed", time: null, attempts: 10, error },
   ]);
   expect((await alarms()).stdout.split("\n")).toEqual([
-    "PREFIX   PENDING  LATE  FAILED",
-    "games/   1        1     0",
-    "orders/  1        0     1",
+    "PREFIX   PENDING  LATE  FAILED  RETRYING",
+    "games/   1        1     0       0",
+    "orders/  1        0     1       0",
     "",
     expect.stringMatching(/^1 late under games\/, such as "games\/7", since .* no handler/),
     "",
@@ -70,7 +70,7 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
   for (const [, words = ""] of script.matchAll(/^hedgerow (.*?) +#/gm))
     said += (await cli(words.split(" "), { HEDGEROW_SERVER: shop.url })).stdout;
   expect(said).toContain(DECLINED);
-  expect(said).toEndWith("1 failed alarm is due again\n");
+  expect(said).toEndWith("1 alarm is due again\n");
   await until("the alarm has run", () => shop.charged.has("orders/1"));
   expect(await listed("retry", "orders/")).toEqual({ retried: 0 });
 });

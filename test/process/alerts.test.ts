@@ -179,7 +179,7 @@ test(
 
     shop.repair();
     const retry = await cli(["alarms", "retry", alert.prefix ?? "", "--server", shop.url]);
-    expect(retry).toEqual({ code: 0, stdout: "1 failed alarm is due again\n", stderr: "" });
+    expect(retry).toEqual({ code: 0, stdout: "1 alarm is due again\n", stderr: "" });
     await until("the alert ends", async () => (await firing()).length === 0, 2 * MINUTE_MS);
     const isPaid = async () => (await shop.node.getEntry("orders/1"))?.value === '{"isPaid":true}';
     await until("the alarm's step is stored", isPaid, MINUTE_MS);

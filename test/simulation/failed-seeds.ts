@@ -15,6 +15,7 @@ export const FAILED_SEEDS = {
   schedulePauses: [],
   schedules: [],
   spill: [],
+  ledgers: [],
   states: [1453970575, 1453970613],
   troubledAlarms: [],
   topicRestarts: [],

@@ -3,6 +3,7 @@ import { SpillFreeRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb
 import type { LeaderHint } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { encode } from "../../../src/rpc/codec.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { LEASE_MS, Story } from "../../simulation/scenarios/world.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";
 import type { Plausible } from "./messages.ts";
@@ -28,7 +29,12 @@ export class PeerWorld {
 
   constructor(seed: number) {
     const sharding = { shards: SHARDS, placement: "rendezvous" } as const;
-    this.story = new Story({ configure: () => ({ sharding, onKey: (data) => data }) }, seed);
+    const stepRunner = stepRunnerOf({ keyStates: { other: { initial: {}, onMessage() {} } } });
+    const states = { statePrefixes: ["other"], stepRunner };
+    this.story = new Story(
+      { configure: () => ({ sharding, ...states, onKey: (data) => data }) },
+      seed,
+    );
     this.leader = this.story.settledLeader();
     this.follower = this.story.follower();
     const { core } = this.follower;
@@ -95,7 +101,10 @@ export class PeerWorld {
       version: [0, 1, 2, 3, 100],
       stamp: [1n, 10n ** 15n, 2n ** 53n - 1n],
       token: tokens,
-      key: ["key", "other"],
+      key: ["key", "other", "other/1", "other/2"],
+      call_id: ["call"],
+      ttl_ms: [60_000],
+      max_reply_bytes: [0],
       keys: ["key", "other"],
       id: ["-", "version", "new"],
       if_version: ["", "version", "-"],

@@ -39,7 +39,7 @@ testInBrowser(
     await shown(page, ".alarms li", DECLINED);
     await shown(page, ".alarms li", /^games\/7late · due .* ago/);
     const counts = page.getByLabel("Alarms of orders/", { exact: true }).locator("dd");
-    expect(await counts.allTextContents()).toEqual(["1", "0", "1"]);
+    expect(await counts.allTextContents()).toEqual(["1", "0", "1", "0"]);
     expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(390);
     expect(await violations(page)).toEqual([]);
 

@@ -9,7 +9,7 @@ const ROOT = join(import.meta.dir, "../../..");
 /** Exactly the lines with a comment must have an error, with the comment's text. */
 const PROGRAM = `
 import { Hedgerow } from "hedgerow";
-import { actor, attach, connect, Integer, method } from "hedgerow-client";
+import { actor, attach, connect, Integer, keyState, method } from "hedgerow-client";
 import { offlineActor } from "hedgerow-client/testing";
 import { z } from "zod";
 interface Bid { by: string; note?: string; tags: Record<string, number>; pair: [string, number] }
@@ -58,6 +58,19 @@ actor({ prefix, initial, methods: { read: method((counter) => counter.cuont) } }
 actor({ prefix, initial, methods: { read: method([], String, (counter) => counter.count) } }); // 'number' is not assignable
 actor({ prefix, initial, methods: { watch: method(() => {}) } }); // the name watch is reserved
 actor({ prefix, initial, methods: { read() {} } }); // 'parameters' is missing
+
+const Plan = actor({
+  prefix, initial,
+  methods: { start: method([Integer], (_plan, step, ms) => step.setAlarm(ms, "charge")) },
+  alarms: { charge: { attempts: 3, run: (plan, step) => step.setAlarm(plan.count, "renew") }, renew(plan, step) { plan.count++; step.cancelAlarm("charge"); } },
+});
+await attach("", { actors: [Plan], keyStates: { "b/": keyState({ initial, onMessage: (_, _data, step) => step.setAlarm(1, "a"), alarms: { a: (state) => state.count++ } }) } });
+await connect("").actor(Plan, "7").with({ id: "event-1", idTtl: "7d" }).start(1);
+actor({ prefix, initial, methods: { start: method((_, step) => step.setAlarm(1, "chrage")) }, alarms: { charge: (plan) => plan.count } }); // '"chrage"' is not assignable
+actor({ prefix, initial, methods: { start: method([Integer], (_, step, ms) => step.setAlarm(ms, "chrage")) }, alarms: { charge() {} } }); // '"chrage"' is not assignable
+actor({ prefix, initial, methods, alarms: { charge: { run: (_, step) => step.alarmTimeOf("renew") } } }); // '"renew"' is not assignable
+actor({ prefix, initial, methods, alarms: { charge: (plan) => plan.cuont } }); // 'cuont' does not exist
+keyState({ initial, onMessage: (_, _data, step) => step.cancelAlarm("b"), alarms: { a: (state) => state.count } }); // '"b"' is not assignable
 `;
 
 test("tsc accepts an actor with JSON types, and names each wrong call and each type that is not JSON", async () => {

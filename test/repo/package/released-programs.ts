@@ -47,7 +47,7 @@ export const testNodes: typeof releasedTesting = testing;
  * would forbid that. A program that builds a `KeyStep` of its own must add these.
  */
 const NEW_STEP_MEMBERS = `
-interface KeyStep<Node> { readonly time: Date; setAlarmAt(time: Date): void }
+interface KeyStep<Node> { readonly time: Date; setAlarmAt(time: Date): void; alarmTimeOf(name: string): Date | null }
 `;
 
 /** Programs and the files that they import, by path. */

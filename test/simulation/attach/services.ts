@@ -54,6 +54,15 @@ export class Services {
     return process;
   }
 
+  /** Leaves each node with `--attach` with at least one process, and only with processes that have handlers. */
+  startWithHandlers(): void {
+    for (const node of this.cluster.nodes.filter(({ core }) => core.attachServer !== null)) {
+      const beside = () => this.processes.filter((process) => process.node === node);
+      while (!beside().some(({ hasHandlers }) => hasHandlers)) this.start(node);
+      for (const process of beside()) if (!process.hasHandlers) process.crash();
+    }
+  }
+
   /** The handlers of a node without `--attach`. */
   handlersAt(address: string): Pick<NodeConfig, "onSend" | "onBroadcast" | "onKey"> {
     const node = () => this.cluster.nodes.find((each) => each.address === address);

@@ -43,13 +43,23 @@ test("the list has each alarm of the declared prefixes with its phase, as the co
   story.setAlarms(["games/5"], HOUR_MS);
   story.value(story.leader.core.log.writer.remove("delete", "__alarms/games/5"));
   story.pass(1_000);
+  const plain = { name: "", retrying: false };
   expect(list(story)).toEqual({
     alarms: [
-      { key: "games/1", phase: "pending", at, attempts: 2, error: "once more" },
-      { key: "games/2", phase: "late", at: 5, attempts: 1, error: "" },
-      { key: "games/3", phase: "failed", at: null, ...FAILED },
+      {
+        key: "games/1",
+        name: "",
+        retrying: true,
+        phase: "pending",
+        at,
+        attempts: 2,
+        error: "once more",
+      },
+      { key: "games/2", ...plain, phase: "late", at: 5, attempts: 1, error: "" },
+      { key: "games/3", ...plain, phase: "failed", at: null, ...FAILED },
       {
         key: "games/4",
+        ...plain,
         phase: "failed",
         at: null,
         attempts: 0,

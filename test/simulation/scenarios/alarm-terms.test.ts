@@ -38,8 +38,14 @@ test("only the leader has the gauge, with all phases of each prefix, and the nex
   story.setAlarms(["games/1", "games/2"], HOUR_MS);
   story.value(former.core.log.put("__alarms/games/2", "no JSON"));
   story.pass(100);
-  const games = ["games/ pending 1", "games/ late 0", "games/ failed 1"];
-  const samples = [...games, "orders/ pending 0", "orders/ late 0", "orders/ failed 0"];
+  const games = ["games/ pending 1", "games/ retrying 0", "games/ late 0", "games/ failed 1"];
+  const samples = [
+    ...games,
+    "orders/ pending 0",
+    "orders/ retrying 0",
+    "orders/ late 0",
+    "orders/ failed 0",
+  ];
   expect([gauge(story, former), gauge(story, story.follower())]).toEqual([samples, []]);
 
   story.value(former.core.handover.stepDown({}));
@@ -111,11 +117,11 @@ test("a prefix that is added during a term rings its stored alarms, and a remove
   story.setAlarms(["games/1"], 2_000);
   story.value(statePrefixes.remove("games/"));
   story.pass(5_000);
-  expect([story.rings, gauge(story, story.leader).length]).toEqual([[], 3]);
+  expect([story.rings, gauge(story, story.leader).length]).toEqual([[], 4]);
 
   story.value(statePrefixes.add(["games/", "rooms/"], { trimHistory: true }));
   story.untilRung(["games/1", "rooms/1"], 100);
-  expect(gauge(story, story.leader).length).toBe(9);
+  expect(gauge(story, story.leader).length).toBe(12);
 });
 
 test("an alarm of a follower's own commit rings at once", () => {

@@ -52,11 +52,11 @@ test("four runs break no promise, and cover the faults, steps, alarms, direct wr
 // Few seeds show this, so scenarios/late-steps.test.ts also makes the race on purpose.
 test("control: if commits have no fence, the checkers find one that lands behind the next owner's step", () => {
   using _ = broken.dropFences();
-  expectFound([67, 61, 83], (seed) => runStateSeed(seed).violations, /^41 overlap/);
+  expectFound([367, 61, 83], (seed) => runStateSeed(seed).violations, /^41 overlap/);
 });
 
 test.each([
-  ["owners reply from their cache", broken.trustCache, 5, [/^41 stale/]],
+  ["owners reply from their cache", broken.trustCache, 125, [/^41 stale/]],
   [
     "owners reply before the commit",
     broken.replyBeforeCommit,

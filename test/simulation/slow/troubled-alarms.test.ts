@@ -32,7 +32,7 @@ test.each([
   ["messages do not give way", broken.overtakeAlarms, 4, [/^47 overtaken/]],
   ["alarms have no limits", broken.dropAlarmLimits, 6, [/^48 no room/, /^48 over the limit/]],
   ["deciding attempts run beside others", broken.shareDecidingAttempts, 4, [/^48 charged/]],
-  ["planned stops count", broken.chargePlannedStops, 182, [/^48 charged/]],
+  ["planned stops count", broken.chargePlannedStops, 242, [/^48 charged/]],
   ["no crash decides", broken.excuseCrashes, 4, [/^48 not failed/]],
 ])("control: if %s, the checkers find it", (_, breakRule, seed, expected) => {
   using _broken = breakRule();

@@ -6,6 +6,7 @@ import { KeyStateRunner } from "../../../src/portable/run-step.ts";
 import { AlarmCalls } from "../../../src/states/alarm-calls.ts";
 import { AlarmSlots } from "../../../src/states/alarm-slots.ts";
 import { AlarmFollower } from "../../../src/states/alarms/alarm-follower.ts";
+import { NamedAlarmFinder } from "../../../src/states/alarms/named-alarm-finder.ts";
 import { DecidingAttempts } from "../../../src/states/deciding-attempts.ts";
 import { DueAlarms } from "../../../src/states/due-alarms.ts";
 import { KeySteps } from "../../../src/states/key-steps.ts";
@@ -169,5 +170,42 @@ export function chargePlannedStops(): Disposable {
   ) {
     const called = await call.call(this, attempt);
     return called.end.kind === "uncounted" ? { end: { kind: "unended", error: "stop" } } : called;
+  });
+}
+
+/** A leader never follows the named alarms. */
+export function missNamedAlarms(): Disposable {
+  return spyOn(NamedAlarmFinder.prototype, "find").mockReturnValue(new Promise(() => {}));
+}
+
+/** A step's change of the state is stored, but the names that it removes stay. */
+export function keepRemovedNames(): Disposable {
+  return changeCommits((commit, owned, stored, change, checked) => {
+    const named =
+      change.named === undefined
+        ? undefined
+        : new Map([...(stored.named?.value ?? []), ...(change.named ?? [])]);
+    return commit(owned, stored, { ...change, named }, checked);
+  });
+}
+
+/** The names of a key share one alarm: a step that changes them keeps only the last. */
+export function shareOneAlarm(): Disposable {
+  return changeCommits((commit, owned, stored, change, checked) => {
+    const named = change.named && new Map([...change.named].slice(-1));
+    return commit(owned, stored, { ...change, named }, checked);
+  });
+}
+
+/** An owner runs each call, whatever its id. */
+export function ignoreCallIds(): Disposable {
+  return spyOn(StoredKeys.prototype, "readCall").mockResolvedValue(null);
+}
+
+/** An owner commits a call's result first, and its step afterwards. */
+export function recordCallsFirst(): Disposable {
+  return changeCommits(async (commit, owned, stored, { call, ...change }, checked) => {
+    const first = call === undefined ? stored : await commit(owned, stored, { call });
+    return first && (await commit(owned, first, change, checked));
   });
 }

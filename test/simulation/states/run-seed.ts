@@ -119,7 +119,7 @@ class StateWorld {
     this.workload = new StepWorkload(cluster);
     for (const number of [1, 2, 3]) cluster.add(`10.0.0.${number}:8080`);
     this.watchers = new StateWatchers(cluster, this.table);
-    this.#startServices();
+    this.services.startWithHandlers();
   }
 
   /** Ends the faults, and gives the cluster its time to recover. */
@@ -128,18 +128,8 @@ class StateWorld {
     this.cluster.heal();
     this.handlers.phase = "settling";
     scheduler.runUntil(scheduler.now + 1); // the last processes restart
-    this.#startServices();
+    this.services.startWithHandlers();
     scheduler.runUntil(scheduler.now + RECOVERY_MS);
-  }
-
-  /** Leaves each node with `--attach` with at least one process, and only with processes that have handlers. */
-  #startServices(): void {
-    const { cluster, services } = this;
-    for (const node of cluster.nodes.filter(({ core }) => core.attachServer !== null)) {
-      const beside = () => services.processes.filter((process) => process.node === node);
-      while (!beside().some(({ hasHandlers }) => hasHandlers)) services.start(node);
-      for (const process of beside()) if (!process.hasHandlers) process.crash();
-    }
   }
 
   #hostAt(address: string) {

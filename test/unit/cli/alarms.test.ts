@@ -44,7 +44,7 @@ const alarms = (words: readonly string[], replaced?: Methods) =>
 
 test("the list and a retry take all pages, also after an empty one", async () => {
   expect((await alarms([])).stdout).toMatch(/^orders\/1 +late.*\norders\/1b +late/m);
-  expect((await alarms(["retry", "orders/"])).stdout).toBe("4 failed alarms are due again\n");
+  expect((await alarms(["retry", "orders/"])).stdout).toBe("4 alarms are due again\n");
 });
 
 test("a retry refuses an empty prefix", async () => {
@@ -84,6 +84,7 @@ async function findings(
   const patient = {
     statePrefixes: () => client.statePrefixes({}),
     alarmCounts: () => client.alarmCounts({}),
+    alarms: client.alarms,
   };
   const found = await checkAlarms(patient, members, "a:1");
   return found.map(({ ok, says }) => `${ok ? "ok" : "FAIL"} ${says}`);

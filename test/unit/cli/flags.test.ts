@@ -73,6 +73,14 @@ const VALUES: Record<keyof typeof SERVE_FLAGS, [fallback: unknown, text: string,
     onKey: [null, "http://c/", new URL("http://c/")],
     alarmTimeout: [30_000, "5s", 5_000],
     alarmLimit: [new Map(), "games/=192", new Map([["games/", 192]])],
+    namedAlarms: [
+      new Map(),
+      "subs/=charge:attempts=5:first-pause=1m, subs/=renew, a=b:=c",
+      new Map([
+        ["subs/", [{ name: "charge", attempts: 5, firstPauseMs: 60_000 }, { name: "renew" }]],
+        ["a=b:", [{ name: "c" }]],
+      ]),
+    ],
     stateVersion: [
       new Map(),
       "games/=2, a=b=3",

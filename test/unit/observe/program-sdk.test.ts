@@ -8,9 +8,10 @@ import {
   SimpleSpanProcessor,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import { Hedgerow, type HedgerowOptions } from "../../../src/index.ts";
+import { actor, Hedgerow, type HedgerowOptions, method, silentLogger } from "../../../src/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 import { Collector } from "../../kit/observe/collector.ts";
 import { setVariables, withNode } from "./tracing-kit.ts";
@@ -193,4 +194,38 @@ test("a node without tracing loads no package of OpenTelemetry", async () => {
   const named = { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url };
   const environments = [{}, { ...named, OTEL_SDK_DISABLED: "true" }, named];
   expect(await Promise.all(environments.map(isLoaded))).toEqual([false, false, true]);
+});
+
+test("a step's span names its prefix and method, and each attempt of an alarm has a span", async () => {
+  const spans = registerSdk();
+  const Plan = actor({
+    prefix: "plans/",
+    initial: {},
+    methods: { start: method((_plan, step) => step.setAlarm(0, "charge")) },
+    alarms: {
+      charge: {
+        firstPauseMs: 1,
+        run: (_plan, step) =>
+          inSpan("bank", () => step.attempt > 1 || Promise.reject(new Error("declined"))),
+      },
+    },
+  });
+  const store = `sqlite:${await testFolder()}/hedgerow.db`;
+  const node = await start({
+    ...STALL_PROOF,
+    store,
+    address: "127.0.0.1:0",
+    tls: "none",
+    logger: silentLogger,
+    shards: 3,
+    actors: [Plan],
+  });
+  await inSpan("request", () => node.actor(Plan, "7").with({ timeoutMs: 60_000 }).start());
+  const attempts = () => spans().filter(({ name }) => name === "alarm plans/ charge");
+  await until("two attempts", () => attempts().length === 2);
+  expect(attempts().map(({ attributes }) => "error.type" in attributes)).toEqual([true, false]);
+  expect(pathsTo(spans(), "bank")).toEqual(Array(2).fill("alarm plans/ charge > bank"));
+  expect(pathsTo(spans(), "step plans/ start")).toEqual([
+    "request > send_to_owner > step plans/ start",
+  ]);
 });

@@ -150,7 +150,7 @@ test("the methods of a step throw after its end, and its node is not enumerable"
   let kept!: KeyStep<string>;
   await runnerOf((_, step) => (kept = step))();
   for (const method of ["setAlarm", "cancelAlarm", "delete"] as const)
-    expect(() => kept[method](1)).toThrow(`${method}: the step has ended`);
+    expect(() => kept[method](1 as never)).toThrow(`${method}: the step has ended`);
   expect([kept.node, Object.keys(kept).includes("node")]).toEqual(["the node", false]);
 });
 

@@ -117,3 +117,52 @@ test("an offline key's alarm moves its time, but no message fires it", async () 
   await following.send("");
   expect(following.state?.shownAt).toBeLessThanOrEqual(Date.now() + 3_600_000); // as in 0.6.0
 });
+
+test("named alarms have their own times and attempts, and the due ones fire in order before a call", async () => {
+  const Plan = actor({
+    prefix: "plans/",
+    initial: { steps: [] as string[] },
+    methods: {
+      start: method((_plan, step) => {
+        step.setAlarm(2_000, "renew");
+        step.setAlarm(2_000, "remind");
+        step.setAlarm(1_000, "charge");
+      }),
+      read: method((plan, step) => [...plan.steps, `${step.alarmTimeOf("charge")?.toISOString()}`]),
+      typo: method((_plan, step) => step.setAlarm(0, "chrage" as never)),
+    },
+    alarms: {
+      charge(plan, step) {
+        if (step.attempt < 2) throw new Error("declined");
+        plan.steps.push("charge");
+      },
+      renew: (plan) => plan.steps.push("renew"),
+      remind(plan, step) {
+        plan.steps.push("remind");
+        step.setAlarm(0, "remind");
+      },
+    },
+  });
+  const plan = offlineActor(Plan, { time: NOON });
+  await plan.call.start();
+  expect([plan.alarmTime, plan.alarmTimeOf("renew")]).toEqual([null, after(2_000)]);
+  expect(await plan.call.read()).toEqual([after(1_000).toISOString()]);
+  expect(await failureOf(plan.call.typo())).toMatchObject({ code: "handler_failed" });
+  expect(await failureOf(plan.ringAlarm())).toMatchObject({ message: "declined" });
+  plan.advance(1_000);
+  expect(await plan.call.read()).toEqual(["charge", "remind", "renew", "undefined"]);
+  expect(await failureOf(plan.ringAlarm("charge"))).toMatchObject({ code: "not_found" });
+  expect(() => plan.alarmTimeOf("chrage")).toThrow("no alarm has the name");
+});
+
+test.each<[object, string]>([
+  [{ "two words": () => {} }, "invalid name"],
+  [{ charge: {} }, "has no handler"],
+  [{ charge: { run() {}, retries: 3 } }, 'no option "retries"'],
+  [{ charge: { run() {}, attempts: 0 } }, "attempts is invalid"],
+  [{ charge: { run() {}, firstPauseMs: 2, longestPauseMs: 1 } }, "exceeds the longest"],
+  [Object.fromEntries(Array.from({ length: 17 }, (_, i) => [`a${i}`, () => {}])), "at most 16"],
+])("invalid named alarms are refused (%#)", (alarms, problem) => {
+  const handlers = { initial: {}, onMessage() {}, alarms: alarms as never };
+  expect(() => offlineKey(handlers)).toThrow(problem);
+});

@@ -73,6 +73,11 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   delete: REMOVAL,
   purge: REMOVAL,
   sendToOwner: { names: { key: "write" }, others: "data callers", request: (key) => ({ key }) },
+  sendToOwnerOnce: {
+    names: { key: "write" },
+    others: "data callers id idTtl",
+    request: (key) => ({ key, id: "call" }),
+  },
   publish: {
     names: { "messages.topic": "write" },
     others: "messages.data publisher sequence",

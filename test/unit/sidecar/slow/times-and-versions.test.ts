@@ -134,3 +134,27 @@ test("with --alarm-limit the service gets one alarm of the prefix at a time", as
   await until("the alarms", () => alarms.ended === keys.length);
   expect(alarms.maxRunning).toBe(1);
 });
+
+test("with --named-alarms the service sets, reads and gets alarms by name, with the flag's policy", async () => {
+  const later = Date.now() + HOUR_MS;
+  const { url, steps } = stepService(({ message }) => {
+    if (message === undefined) return { alarms: { charge: { soon: true } } };
+    return { state: {}, alarms: { [message]: { alarmInMs: 0 }, renew: { alarmAtMs: later } } };
+  });
+  const flags = ["--named-alarms", "auctions/=charge:attempts=2:first-pause=10ms,auctions/=renew"];
+  await using node = await startNode(await temporaryFolder(), url, ...flags);
+  expect(await failureOf(node.cluster.sendToOwner(KEY, "chrage"))).toMatchObject({
+    code: "handler_failed",
+    message: expect.stringContaining("does not declare"),
+  });
+  await node.cluster.sendToOwner(KEY, "charge");
+  const stored = async () =>
+    JSON.parse(`${(await node.cluster.getEntry(`__timers/${KEY}`))?.value}`);
+  await until("the last attempt", async () => (await stored()).charge.at === undefined);
+  expect(await stored()).toEqual({
+    charge: { attempts: 2, error: expect.stringContaining('"soon"') },
+    renew: { at: later },
+  });
+  const attempt = { alarmName: "charge", alarmTimes: { renew: new Date(later).toISOString() } };
+  expect(steps.slice(2)).toMatchObject([attempt, attempt]);
+});

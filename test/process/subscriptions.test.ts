@@ -1,0 +1,173 @@
+// Named alarms and calls with an id on real nodes: with the clients, the commands, and the last release.
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { attach, connect } from "../../src/client/node.ts";
+import { HedgerowError, silentLogger } from "../../src/index.ts";
+import { errorResponse } from "../../src/rpc/errors.ts";
+import { atEnd } from "../kit/at-end.ts";
+import { cli } from "../kit/cli/cli-kit.ts";
+import { testFolder } from "../kit/cli/process-kit.ts";
+import { type ServedNode, serve } from "../kit/cli/serve-kit.ts";
+import { RELEASE_32E72245 } from "../kit/released.ts";
+import { TcpProxy } from "../kit/tcp-proxy.ts";
+import { failureOf, until } from "../kit/wait.ts";
+import { startStateNode } from "../unit/cli/transfer/transfer-kit.ts";
+import { bank, Subscription } from "./subscriptions.ts";
+
+const FLAGS = ["--attach", "--shards", "3", "--state-prefix", "subs/"];
+const QUIET = { logger: silentLogger, timeoutMs: 60_000 };
+const SERVICE = { ...QUIET, actors: [Subscription] };
+const HOUR_MS = 3_600_000;
+const PAY = '{"method":"pay","args":[5]}';
+
+test("an operator sees a failing alarm of an attached service, while its other alarm fires", async () => {
+  const { url } = await serve(await testFolder(), FLAGS);
+  await using cluster = await attach(url, SERVICE);
+  const run = (...words: string[]) => cli([...words, "--server", url]);
+  const sub = cluster.actor(Subscription, "ann");
+  bank.isDown = true;
+  atEnd(() => (bank.isDown = false));
+  await sub.start(0);
+  await until("the renewal", async () => (await sub.state()).fired.includes("renew"));
+  const row = /subs\/ann \(charge\) +retrying +\S+ +\d +the bank is down/;
+  await until("the list", async () => row.test((await run("alarms")).stdout));
+  const gauge = 'hedgerow_alarms{prefix="subs/",phase="retrying"} 1';
+  await until("the metric", async () =>
+    (await (await fetch(`${url}/metrics`)).text()).includes(gauge),
+  );
+  expect((await run("doctor")).stdout).toMatch(
+    /1 retrying under subs\/.*"charge" of "subs\/ann".*the bank is down/,
+  );
+
+  // Spares the failures after which the pause is this long.
+  const charge = { at: Date.now() + HOUR_MS, attempts: 5, error: "the bank is down" };
+  await cluster.put("__timers/subs/ann", JSON.stringify({ charge }));
+  bank.isDown = false;
+  expect((await run("alarms", "retry", "subs/")).stdout).toBe("1 alarm is due again\n");
+  await until("the charge", async () => (await sub.state()).fired.length === 2);
+  expect(await cluster.getEntry("__timers/subs/ann")).toBeUndefined();
+});
+
+test("the library, the client and the command share ids, and an export keeps them and the names", async () => {
+  const from = await startStateNode([], { actors: [Subscription] });
+  await using client = connect(from.node.httpUrl as string, QUIET);
+  const send = ["send", PAY, "--key", "subs/ann", "--id", "event-1"];
+  expect(
+    await from.node.actor(Subscription, "ann").with({ id: "event-1", idTtl: "1h" }).pay(5),
+  ).toBe(5);
+  const sub = client.actor(Subscription, "ann");
+  expect([await sub.with({ id: "event-1" }).pay(5), (await from.run(send)).stdout]).toEqual([
+    5,
+    "5\n",
+  ]);
+  expect(await failureOf(sub.with({ id: "event-1" }).pay(6))).toMatchObject({ code: "conflict" });
+  expect((await from.run(["send", PAY, "--id", "event-1"])).code).toBe(2);
+  await from.run(["send", PAY, "--key", "subs/bob", "--id", "event-1", "--id-ttl", "1m"]);
+  const ttls = (await client.list({ prefix: "__calls/" })).entries.map(({ ttlMs }) => ttlMs);
+  expect(ttls).toEqual([HOUR_MS, 60_000]);
+  await sub.start(HOUR_MS);
+
+  const { stdout: exported } = await from.run(["export", "--prefix", "subs/"]);
+  const to = await startStateNode([], { actors: [Subscription] });
+  await to.node.put("subs/bob", '{"paid":99}');
+  await to.run(["import"], exported);
+  const listed = async ({ run }: typeof to) =>
+    JSON.parse((await run(["alarms", "--pending", "--json"])).stdout).alarms;
+  expect(await listed(to)).toEqual(await listed(from));
+  expect(await listed(to)).toMatchObject([{ name: "charge" }, { name: "renew" }]);
+  expect((await to.run(send)).stdout).toBe("5\n");
+  // The import has kept another state, for which the call has not run.
+  expect(await to.node.actor(Subscription, "bob").with({ id: "event-1" }).pay(5)).toBe(104);
+});
+
+test("a client retries a call with an id once if its node fails, but not if the node reports an unknown outcome", async () => {
+  const { node } = await startStateNode([], { actors: [Subscription] });
+  let faults: ("cut" | "stopped" | "outcome_unknown" | "gateway")[] = [];
+  let requests = 0;
+  await using front = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    async fetch(request) {
+      const { pathname } = new URL(request.url);
+      const response = await fetch(node.httpUrl + pathname, {
+        method: "POST",
+        headers: request.headers,
+        body: await request.bytes(),
+      });
+      requests++;
+      const fault = faults.shift();
+      if (fault === undefined) return response;
+      if (fault === "gateway") return new Response("", { status: 502 });
+      if (fault !== "cut") return errorResponse(new HedgerowError(fault, "planned"));
+      proxy.breakAll();
+      return response;
+    },
+  });
+  await using proxy: TcpProxy = await TcpProxy.before(front.url.host);
+  await using client = connect(`http://${proxy.host}`, QUIET);
+  const pay = async (id: string, ...planned: typeof faults) => {
+    [faults, requests] = [planned, 0];
+    const paid = client.actor(Subscription, id).with({ id }).pay(5);
+    return [await paid.catch((error: HedgerowError) => error.code), requests];
+  };
+  for (const fault of ["cut", "stopped", "gateway"] as const)
+    expect(await pay(fault, fault)).toEqual([5, 2]);
+  expect(await pay("twice", "cut", "cut")).toEqual(["outcome_unknown", 2]);
+  expect(await pay("reported", "outcome_unknown")).toEqual(["outcome_unknown", 1]);
+  expect(await pay("twice")).toEqual([5, 1]);
+});
+
+test("a node of 0.7.0 refuses names and ids, and keeps both through a rollback", async () => {
+  const folder = await testFolder();
+  const released = [process.execPath, await RELEASE_32E72245.extract(join(folder, "release"))];
+  const stop = async ({ process }: ServedNode) => {
+    process.child.kill("SIGTERM");
+    await process.ended();
+  };
+  const first = await serve(folder, FLAGS);
+  const before = await attach(first.url, SERVICE);
+  atEnd(() => before.close());
+  await before.actor(Subscription, "ann").with({ id: "event-1" }).pay(5);
+  for (const id of ["ann", "bob"]) await before.actor(Subscription, id).start(HOUR_MS);
+  await before.close();
+  await stop(first);
+
+  const older = await serve(folder, FLAGS, released);
+  const refusal = { code: "not_supported", message: expect.stringContaining("update the node") };
+  expect(await failureOf(attach(older.url, SERVICE))).toMatchObject(refusal);
+  const nameless = await attach(older.url, {
+    ...QUIET,
+    actors: [{ ...Subscription, alarms: undefined }],
+  });
+  atEnd(() => nameless.close());
+  const sub = nameless.actor(Subscription, "ann");
+  expect(await failureOf(sub.with({ id: "event-2" }).pay(1))).toMatchObject(refusal);
+  const beside = await serve(folder, ["--attach", "--shards", "3"]); // owns no key, since it has no service
+  await using caller = connect(beside.url, QUIET);
+  expect(
+    await failureOf(caller.actor(Subscription, "ann").with({ id: "event-2" }).pay(1)),
+  ).toMatchObject({
+    code: "not_supported",
+    message: expect.stringContaining("owner is older than 0.8.0"),
+  });
+  expect(await sub.pay(2)).toBe(7);
+  await nameless.actor(Subscription, "bob").remove();
+  for (const { key, value } of (await nameless.list({ prefix: "__timers/" })).entries) {
+    expect(Object.keys(JSON.parse(value))).toEqual(["charge", "renew"]);
+    await nameless.put(key, '{"charge":{"at":1},"renew":{"at":2}}'); // spares the hour
+  }
+  await nameless.close();
+  await stop(older);
+
+  await using after = await attach(beside.url, SERVICE);
+  await until(
+    "the alarms",
+    async () => (await after.list({ prefix: "__timers/" })).entries.length === 0,
+  );
+  expect(await after.actor(Subscription, "ann").with({ id: "event-1" }).pay(5)).toBe(5);
+  expect(await after.actor(Subscription, "ann").state()).toEqual({
+    paid: 7,
+    fired: ["charge", "renew"],
+  });
+  expect(await after.getEntry("subs/bob")).toBeUndefined();
+});

@@ -1,0 +1,58 @@
+import type { KeyStep } from "../../../src/api/key-states.ts";
+import { jsonOf } from "../../../src/portable/message-data.ts";
+import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
+import { PLANNED_FAILURE, PREFIX } from "./handlers.ts";
+
+export const NAMES = ["charge", "remind", "renew"] as const;
+/** Each attempt of this alarm throws. */
+export const DOOMED_NAME = "doomed";
+
+/** A call, which sets or cancels one alarm. */
+export interface LedgerCall {
+  readonly id: string;
+  readonly name: string;
+  /** null cancels the alarm. */
+  readonly delayMs: number | null;
+}
+
+/** The state notes what its steps have asked for. The checkers compare that with what the node has done. */
+export interface Ledger {
+  /** The ids of the calls that have taken effect. A call's reply is its position here. */
+  calls: string[];
+  /** The time of each alarm that is set, and has not fired. */
+  pending: Record<string, number>;
+  fired: number;
+  /** The alarms that fired although they were canceled, had fired already, or had a later time. */
+  misfired: string[];
+}
+
+export function ledgerRunner(): KeyStateRunner {
+  const fire = (name: string) => (ledger: Ledger, step: KeyStep<null>) => {
+    if (name === DOOMED_NAME) throw new Error(PLANNED_FAILURE);
+    if (!(step.time.getTime() >= (ledger.pending[name] ?? Number.NaN))) ledger.misfired.push(name);
+    delete ledger.pending[name];
+    ledger.fired++;
+  };
+  const alarms = [...NAMES, DOOMED_NAME].map((name) => [
+    name,
+    { longestPauseMs: 2_000, run: fire(name) },
+  ]);
+  const keyState = {
+    initial: { calls: [], pending: {}, fired: 0, misfired: [] } satisfies Ledger,
+    alarms: Object.fromEntries(alarms),
+    onMessage(ledger: Ledger, data: Uint8Array, step: KeyStep<null>) {
+      const { id, name, delayMs } = jsonOf(data) as LedgerCall;
+      if (delayMs === null) {
+        delete ledger.pending[name];
+        step.cancelAlarm(name);
+      } else {
+        const at = step.time.getTime() + delayMs;
+        ledger.pending[name] = at;
+        step.setAlarmAt(new Date(at), name);
+      }
+      return String(ledger.calls.push(id) - 1);
+    },
+  };
+  return stepRunnerOf({ keyStates: { [PREFIX]: keyState } });
+}

@@ -1,0 +1,173 @@
+import { HedgerowError } from "../../../src/errors.ts";
+import { textOf } from "../../../src/portable/message-data.ts";
+import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import { SHARDS } from "../attach/grant-checker.ts";
+import { injectProcessFaults } from "../attach/process-faults.ts";
+import { RECOVERY_MS } from "../attach/progress-checker.ts";
+import { Services } from "../attach/services.ts";
+import { Story } from "../scenarios/world.ts";
+import { isUp, type SimulatedNode } from "../world/cluster.ts";
+import { injectFaults } from "../world/faults.ts";
+import { Tempo } from "../world/tempo.ts";
+import { injectOwnerFaults } from "./faults.ts";
+import { KEYS, PREFIX } from "./handlers.ts";
+import { DOOMED_NAME, type Ledger, type LedgerCall, ledgerRunner, NAMES } from "./ledger-actor.ts";
+
+/** Mean milliseconds between two calls. */
+const PAUSE_MS = 80;
+/** The delay of the last alarms, and the time within which they must have fired. */
+const LAST_ALARM_MS = { delay: 500, fired: 2_000 } as const;
+
+export interface LedgerRun {
+  readonly seed: number;
+  readonly violations: readonly string[];
+  /** Calls with a reply, those of them that also had an unknown outcome, and alarms that have fired. */
+  readonly counts: Readonly<Record<"replied" | "settled" | "fired", number>>;
+}
+
+interface SentCall extends LedgerCall {
+  readonly key: string;
+  readonly replies: string[];
+  wasUnknown: boolean;
+}
+
+/**
+ * Sends calls with an id under faults, each several times. They set and cancel named alarms, beside one that always fails.
+ * Nodes run the handlers in odd seeds, and attached processes in even seeds.
+ */
+export function runLedgerSeed(seed: number, faultsMs = 20_000): LedgerRun {
+  const story = new LedgerStory(seed);
+  const { cluster, services, calls } = story;
+  const untilMs = story.now + faultsMs;
+  void story.sendToEach(DOOMED_NAME, 1);
+  story.sendUntil(untilMs);
+  const tempo = new Tempo(cluster.scheduler, cluster.prng.fork(), 0);
+  injectFaults(cluster, untilMs, tempo, true);
+  injectOwnerFaults(cluster, untilMs);
+  injectProcessFaults(cluster, services, untilMs, tempo);
+  cluster.scheduler.runUntil(untilMs);
+
+  cluster.heal();
+  story.pass(1); // the last processes restart
+  services.startWithHandlers();
+  story.pass(RECOVERY_MS);
+  story.alignClocks();
+  story.value(Promise.all(calls.map((call) => story.send(call, 15_000))));
+  const unanswered = calls.filter(({ replies }) => replies.length === 0);
+  for (const name of NAMES) story.value(story.sendToEach(name, LAST_ALARM_MS.delay));
+  story.pass(LAST_ALARM_MS.fired);
+
+  const ledgers = new Map(KEYS.map((key) => [key, story.ledgerOf(key)]));
+  const violations = [
+    ...unanswered.map(({ id }) => `after the faults ${id} got no reply`),
+    ...calls.flatMap((call) => callViolations(call, ledgers.get(call.key) as Ledger)),
+    ...[...ledgers].flatMap(([key, ledger]) =>
+      alarmViolations(key, ledger, story.storedNames(key)),
+    ),
+  ];
+  const replied = calls.filter(({ replies }) => replies.length > 0);
+  const settled = replied.filter(({ wasUnknown }) => wasUnknown).length;
+  const fired = [...ledgers.values()].reduce((sum, ledger) => sum + ledger.fired, 0);
+  return { seed, violations, counts: { replied: replied.length, settled, fired } };
+}
+
+function callViolations({ id, replies }: SentCall, { calls }: Ledger): string[] {
+  const position = calls.indexOf(id);
+  if (position !== calls.lastIndexOf(id)) return [`50 doubled: ${id}`];
+  if (replies.length > 0 && position < 0) return [`50 lost: ${id}`];
+  return replies.every((reply) => reply === `${position}`) ? [] : [`50 other result: ${id}`];
+}
+
+/** `stored` has the names of the key's stored alarms. */
+function alarmViolations(key: string, { pending, misfired }: Ledger, stored: string[]): string[] {
+  const unfired = Object.keys(pending).filter((name) => name !== DOOMED_NAME);
+  return [
+    ...misfired.map((name) => `49 misfired: ${name} of ${key}`),
+    ...unfired.map((name) => `49 not on time: ${name} of ${key}`),
+    ...(stored.includes(DOOMED_NAME) ? [] : [`49 lost: ${DOOMED_NAME} of ${key}`]),
+  ];
+}
+
+class LedgerStory extends Story {
+  readonly calls: SentCall[] = [];
+  readonly services: Services;
+  readonly #prng = this.cluster.prng.fork();
+
+  constructor(seed: number) {
+    const isAttached = seed % 2 === 0;
+    const configure = () => ({
+      sharding: { shards: SHARDS, placement: "rendezvous" as const },
+      statePrefixes: [PREFIX],
+      stepRunner: isAttached ? undefined : ledgerRunner(),
+    });
+    super({ generations: true, drift: true, attach: () => isAttached, configure }, seed);
+    this.services = new Services(this.cluster, ledgerRunner);
+    this.services.startWithHandlers();
+  }
+
+  /** Sets all nodes to the latest time of day. A leader whose clock is behind notifies that much later. */
+  alignClocks(): void {
+    const machines = this.cluster.nodes.map(({ machine }) => machine);
+    const latest = Math.max(...machines.map((machine) => machine.wallMicros()));
+    for (const machine of machines)
+      this.cluster.jump(machine, (latest - machine.wallMicros()) / 1e3);
+  }
+
+  /** Sends random calls. A third of them repeat an earlier one, which may still be on its way. */
+  sendUntil(untilMs: number): void {
+    const prng = this.#prng;
+    if (this.now >= untilMs) return;
+    const delayMs = prng.chance(0.2) ? null : 1 + prng.int(3_000);
+    const call = prng.chance(0.3)
+      ? prng.pick(this.calls.slice(-20))
+      : this.#newCall(prng.pick(KEYS), prng.pick(NAMES), delayMs);
+    void this.send(call, prng.pick([prng.between(10, 300), 3_000, 15_000]));
+    this.cluster.scheduler.after(prng.between(0, 2 * PAUSE_MS), () => this.sendUntil(untilMs));
+  }
+
+  sendToEach(name: string, delayMs: number): Promise<unknown> {
+    return Promise.all(KEYS.map((key) => this.send(this.#newCall(key, name, delayMs), 15_000)));
+  }
+
+  async send(call: SentCall, timeoutMs: number): Promise<void> {
+    const { id, key, name, delayMs } = call;
+    const running = this.cluster.nodes.filter((node) => isUp(node) && node.core.running);
+    if (running.length === 0) return;
+    const { messages } = this.#prng.pick(running).core.owners;
+    try {
+      call.replies.push(
+        textOf(await messages.send(key, JSON.stringify({ id, name, delayMs }), { id, timeoutMs })),
+      );
+    } catch (error) {
+      call.wasUnknown ||= HedgerowError.is(error, "outcome_unknown", "timeout");
+    }
+  }
+
+  ledgerOf(key: string): Ledger {
+    const [entry] = this.value(this.#node.core.log.get(key));
+    return JSON.parse(entry?.value ?? "");
+  }
+
+  storedNames(key: string): string[] {
+    const query = { prefix: key, after: "", phases: [], limit: 0 };
+    const { alarms } = this.value((this.#node.core.alarms as Alarms).admin.list(query, {}));
+    return alarms.map(({ name }) => name);
+  }
+
+  get #node(): SimulatedNode {
+    return this.cluster.nodes.find((node) => isUp(node) && node.core.running) as SimulatedNode;
+  }
+
+  #newCall(key: string, name: string, delayMs: number | null): SentCall {
+    const call = {
+      id: `call-${this.calls.length}`,
+      key,
+      name,
+      delayMs,
+      replies: [],
+      wasUnknown: false,
+    };
+    this.calls.push(call);
+    return call;
+  }
+}

@@ -103,7 +103,7 @@ export const SERVE_FLAGS = {
       ...values.alarmLimits,
       help: "maximum alarms of a prefix that the service at --on-key runs at once, plus one that another alarm's call waits for; empty: 192",
     },
-    namedAlarms: {
+    namedAlarm: {
       ...namedAlarms,
       help: "named alarms of the service at --on-key, each with an optional policy, as in subs/=charge:attempts=5:first-pause=1m",
     },

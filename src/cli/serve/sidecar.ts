@@ -41,7 +41,7 @@ export async function openSidecar(
   }
   checkPrefixes(config, "stateVersion", "version");
   checkPrefixes(config, "alarmLimit", "limit");
-  checkPrefixes(config, "namedAlarms", "alarms");
+  checkPrefixes(config, "namedAlarm", "alarms");
   if (onSend === null && onBroadcast === null && onKey === null) {
     const fix = "give --on-send, --on-broadcast or --on-key with it";
     if (concurrency !== null) {
@@ -84,13 +84,13 @@ export async function openSidecar(
 
 /** Throws `invalid_argument`. */
 function namedAlarmsOf({
-  namedAlarms,
+  namedAlarm,
   alarmTimeout,
 }: ServeConfig): Map<string, AlarmPolicies | undefined> {
   return new Map(
-    Array.from(namedAlarms, ([prefix, alarms]) => {
+    Array.from(namedAlarm, ([prefix, alarms]) => {
       const declared = alarms.map((alarm) => ({ timeoutMs: Math.ceil(alarmTimeout), ...alarm }));
-      return [prefix, alarmPoliciesOf(`--named-alarms ${prefix}`, declared)];
+      return [prefix, alarmPoliciesOf(`--named-alarm ${prefix}`, declared)];
     }),
   );
 }
@@ -98,7 +98,7 @@ function namedAlarmsOf({
 /** Throws `invalid_argument` if the flag names a prefix whose steps do not go to `--on-key`. */
 function checkPrefixes(
   config: ServeConfig,
-  flag: "stateVersion" | "alarmLimit" | "namedAlarms",
+  flag: "stateVersion" | "alarmLimit" | "namedAlarm",
   setting: string,
 ): void {
   for (const prefix of config[flag].keys()) {

@@ -73,7 +73,7 @@ const VALUES: Record<keyof typeof SERVE_FLAGS, [fallback: unknown, text: string,
     onKey: [null, "http://c/", new URL("http://c/")],
     alarmTimeout: [30_000, "5s", 5_000],
     alarmLimit: [new Map(), "games/=192", new Map([["games/", 192]])],
-    namedAlarms: [
+    namedAlarm: [
       new Map(),
       "subs/=charge:attempts=5:first-pause=1m, subs/=renew, a=b:=c",
       new Map([

@@ -135,13 +135,13 @@ test("with --alarm-limit the service gets one alarm of the prefix at a time", as
   expect(alarms.maxRunning).toBe(1);
 });
 
-test("with --named-alarms the service sets, reads and gets alarms by name, with the flag's policy", async () => {
+test("with --named-alarm the service sets, reads and gets alarms by name, with the flag's policy", async () => {
   const later = Date.now() + HOUR_MS;
   const { url, steps } = stepService(({ message }) => {
     if (message === undefined) return { alarms: { charge: { soon: true } } };
     return { state: {}, alarms: { [message]: { alarmInMs: 0 }, renew: { alarmAtMs: later } } };
   });
-  const flags = ["--named-alarms", "auctions/=charge:attempts=2:first-pause=10ms,auctions/=renew"];
+  const flags = ["--named-alarm", "auctions/=charge:attempts=2:first-pause=10ms,auctions/=renew"];
   await using node = await startNode(await temporaryFolder(), url, ...flags);
   expect(await failureOf(node.cluster.sendToOwner(KEY, "chrage"))).toMatchObject({
     code: "handler_failed",

@@ -91,8 +91,10 @@ export function handlerError(error: unknown, method: string, logger: Logger): He
   return seen;
 }
 
-/** Returns the reason of `signal` if that is more specific than a handler's `canceled`. */
+/** Returns the reason of `signal` if that is more specific than a handler's `canceled`. A plain abort is no bug. */
 export function abortCause(error: unknown, signal: AbortSignal): unknown {
+  if (error === signal.reason && error instanceof DOMException)
+    return new HedgerowError("canceled", "the caller left", { cause: error });
   const hasSpecificReason =
     HedgerowError.is(error, "canceled") && signal.reason instanceof ConnectError;
   return hasSpecificReason ? signal.reason : error;

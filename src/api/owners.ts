@@ -1,4 +1,3 @@
-import type { CallOptions } from "../runtime/runtime.ts";
 import type { Cluster } from "./cluster.ts";
 import type { MemberInfo } from "./members.ts";
 import type { MessageContext, MessageHandler } from "./messages.ts";

@@ -110,7 +110,9 @@ test("the sender's node retries an unknown outcome once, and only a recorded res
   story.intercept(async (serve) => {
     deliveries++;
     const error = errors.shift();
-    return await (error === undefined ? serve() : serve().finally(() => Promise.reject(error)));
+    if (error === undefined) return await serve();
+    await Promise.allSettled([serve()]);
+    throw error;
   });
   expect([story.call("move", { id: "a" }), deliveries]).toEqual(["1", 2]);
   errors = [lost()];

@@ -14,8 +14,8 @@ import (
 // happens if the nodes cannot reach each other.
 const maxFailedChanges = 3
 
-// addressFeeds has the feeds of one address, and decides whether a stream travels in one. src/client/DESIGN.md has the
-// rules. Client.feedMu guards all fields that change.
+// addressFeeds has the feeds of one address, and decides whether a stream travels in one.
+// src/client/transport/feed/DESIGN.md has the rules. Client.feedMu guards all fields that change.
 type addressFeeds struct {
 	client   *Client
 	endpoint *endpoint

@@ -12,7 +12,7 @@ import (
 const detachTimeout = 2 * time.Second
 
 // attachment runs the renewer, the streams and the results of one attachment, until the node ends it or the process closes.
-// src/client/DESIGN.md has the rules, under "Attaching".
+// src/client/attach/DESIGN.md has the rules.
 type attachment struct {
 	process  *AttachedNode
 	endpoint *endpoint

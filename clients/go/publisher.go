@@ -25,8 +25,8 @@ const (
 
 var publishPolicy = policy{what: "Publish", atMostOnce: true}
 
-// publisher sends the messages of a client. It has one request in flight, which keeps their order. src/client/DESIGN.md
-// has the rules.
+// publisher sends the messages of a client. It has one request in flight, which keeps their order.
+// src/client/transport/DESIGN.md has the rules.
 type publisher struct {
 	client *Client
 	id     string

@@ -18,7 +18,7 @@ const maxSharedRequest = 64 << 10
 var errNotSent = errors.New("the call was not sent")
 
 // sharingAPI is a generated client whose concurrent calls share requests. It only changes how one attempt travels.
-// src/client/DESIGN.md has the rules, under "Shared requests".
+// src/client/transport/DESIGN.md has the rules, under "Shared requests".
 type sharingAPI struct {
 	api
 	reads, watchReads, writes, claims *callQueue

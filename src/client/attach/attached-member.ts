@@ -196,7 +196,7 @@ export class AttachedMember {
     this.#taskFailures[kind]++;
   }
 
-  /** Gives up all grants, waits for handlers and tasks, and detaches. See "Detaching" in ../DESIGN.md. */
+  /** Gives up all grants, waits for handlers and tasks, and detaches. See "Detaching" in DESIGN.md. */
   async close(): Promise<void> {
     if (!this.#closing.signal.aborted) void this.#close(); // its listeners may call `close` again
     if (this.#closed.signal.aborted) return;

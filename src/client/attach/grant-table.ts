@@ -28,7 +28,7 @@ export interface GrantTableOptions {
 
 /**
  * The grants of one attachment. Each lasts for the lease of the newest response, counted from when its request was sent,
- * and a lost token never returns. Does no I/O. See "Gaining and losing grants" in ../DESIGN.md.
+ * and a lost token never returns. Does no I/O. See "Gaining and losing grants" in DESIGN.md.
  */
 export class GrantTable {
   /** The held grants by shard. */

@@ -1,4 +1,4 @@
-// From "Starting an attachment" to "Roles" in src/client/DESIGN.md. The cluster has one shard, and renewals are due every 4 s.
+// From "Starting an attachment" to "Roles" in src/client/attach/DESIGN.md. The cluster has one shard, and renewals are due every 4 s.
 import type { Case, Fields, Step } from "../case.ts";
 import { ATTACHMENT, listing, NODE, RENEWAL } from "./attached-node.ts";
 import { DONE } from "./responses.ts";

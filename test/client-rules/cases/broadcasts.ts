@@ -1,4 +1,4 @@
-// "What is repeated" of src/client/DESIGN.md, for the one call whose response is a stream.
+// "What is retried" of src/client/transport/DESIGN.md, for the one call whose response is a stream.
 import type { Case, Step, Success } from "../case.ts";
 import { NO_NODE_BEHIND_PROXY } from "./responses.ts";
 

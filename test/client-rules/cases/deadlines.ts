@@ -1,4 +1,4 @@
-// "What is repeated" of src/client/DESIGN.md: a client leaves its node the time to respond.
+// "What is retried" of src/client/transport/DESIGN.md: a client leaves its node the time to respond.
 import type { Call, Case, Method } from "../case.ts";
 
 const CALLS: readonly (readonly [Call, Method, number])[] = [

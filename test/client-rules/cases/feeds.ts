@@ -1,4 +1,4 @@
-// The feed in src/client/DESIGN.md. In every case the referee also checks that an address has one feed until it reports an
+// The feed in src/client/transport/feed/DESIGN.md. In every case the referee also checks that an address has one feed until it reports an
 // outage, with one change in flight, rising ids, and requests of at most 256 KiB.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import {

@@ -1,4 +1,4 @@
-// "Running handlers", "Sending results" and "Reading the stream" of src/client/DESIGN.md.
+// "Running handlers", "Sending results" and "Reading the stream" of src/client/attach/DESIGN.md.
 import type { Case, Fields, Step } from "../case.ts";
 import { listing, NODE } from "./attached-node.ts";
 import { DONE, pauseAfter, WRITTEN } from "./responses.ts";

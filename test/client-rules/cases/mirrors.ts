@@ -1,4 +1,4 @@
-// The mirrors in "Resuming a watch" of src/client/DESIGN.md.
+// "Mirrors" of src/client/transport/feed/DESIGN.md.
 import type { Case, Ending, Fields, Response, Step } from "../case.ts";
 import { pauseAfter } from "./responses.ts";
 

@@ -1,4 +1,4 @@
-// The observers in "Gaining and losing grants" of src/client/DESIGN.md.
+// The observers in "Gaining and losing grants" of src/client/attach/DESIGN.md.
 import type { Case, Step } from "../case.ts";
 import { listing, NODE, RENEWAL } from "./attached-node.ts";
 

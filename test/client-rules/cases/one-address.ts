@@ -1,4 +1,4 @@
-// "One address" of src/client/DESIGN.md.
+// "One address" of src/client/transport/DESIGN.md.
 import type { Case, Method, Step } from "../case.ts";
 import { CLAIM_KINDS } from "./claim-kinds.ts";
 import { found, GET, WRITES_WITH_ID, WRITTEN, DONE } from "./responses.ts";

@@ -1,4 +1,4 @@
-// "Overload" of src/client/DESIGN.md.
+// "Overload" of src/client/transport/DESIGN.md.
 import type { Case, Range, Response, Step } from "../case.ts";
 import { changes, getsChanges, prefixRequest, singly, watching } from "./items.ts";
 import { found, pauseAfter } from "./responses.ts";

@@ -1,4 +1,4 @@
-// "Reading all pages" of src/client/DESIGN.md.
+// The pages in "What is retried" of src/client/transport/DESIGN.md.
 import type { Case, Success } from "../case.ts";
 
 const timestamp = "2030-01-01T00:00:00Z";

@@ -1,4 +1,4 @@
-// A try for a permit whose attempt has an unknown outcome: "Acquiring a lock or permit" of src/client/DESIGN.md.
+// A try for a permit whose attempt has an unknown outcome: "Acquiring a lock or permit" of src/client/claims/DESIGN.md.
 import type { Case, Response, Step } from "../case.ts";
 import { DONE } from "./responses.ts";
 

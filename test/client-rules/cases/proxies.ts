@@ -1,4 +1,4 @@
-// The errors of proxies in "What is repeated" of src/client/DESIGN.md.
+// The errors of proxies in "What is retried" of src/client/transport/DESIGN.md.
 import type { ErrorCode } from "../../../src/errors.ts";
 import { MAYBE_FORWARDED, NEVER_FORWARDED } from "../../kit/proxy-pages.ts";
 import type { Case, Step } from "../case.ts";

@@ -1,4 +1,4 @@
-// Publishing in src/client/DESIGN.md. retries.ts also has a lone message, among the calls that are never repeated.
+// Publishing in src/client/transport/DESIGN.md. retries.ts also has a lone message, among the calls that are never repeated.
 import type { Call, Case, RequestStep, Response, Step } from "../case.ts";
 import { DONE, MAYBE_DONE, unknownMethodErrors } from "./responses.ts";
 import { outsideScope } from "./scopes.ts";

@@ -1,4 +1,4 @@
-// "What is repeated" and "The next address" of src/client/DESIGN.md.
+// "What is retried" and "The next address" of src/client/transport/DESIGN.md.
 import { ERROR_CODES, type ErrorCode } from "../../../src/errors.ts";
 import type { Case, Step } from "../case.ts";
 import { ONE_ADDRESS } from "./one-address.ts";

@@ -1,4 +1,4 @@
-// "Shared requests" of src/client/DESIGN.md. The clock stands still between steps, so a request in flight is late only
+// "Shared requests" of src/client/transport/DESIGN.md. The clock stands still between steps, so a request in flight is late only
 // after a step that waits.
 import type { Call, Case, Method, Response, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";

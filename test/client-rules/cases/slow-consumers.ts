@@ -1,4 +1,4 @@
-// The limits of unread responses in src/client/DESIGN.md.
+// The limits of unread responses in src/client/transport/feed/DESIGN.md.
 import type { Case, Step } from "../case.ts";
 import {
   changes,

@@ -1,4 +1,4 @@
-// The subscriptions of topics in src/client/DESIGN.md.
+// The subscriptions of topics in src/client/transport/feed/DESIGN.md.
 import type { Case, Step } from "../case.ts";
 import { messages, subscribed, wake, yields } from "./items.ts";
 import { unknownReadErrors } from "./responses.ts";

@@ -1,4 +1,4 @@
-// Ids, refusals after an unknown outcome, and "The last valid time" of src/client/DESIGN.md.
+// Ids, refusals after an unknown outcome, and "The last valid time" of src/client/transport/DESIGN.md.
 import { ERROR_CODES, type ErrorCode } from "../../../src/errors.ts";
 import type { Call, Case, Method, Step } from "../case.ts";
 import { MAYBE_DONE, NOTHING_DONE, STATUS, WRITES_WITH_ID, WRITTEN } from "./responses.ts";

@@ -1,4 +1,4 @@
-// "Starting a key's watch" of src/client/DESIGN.md.
+// "Starting a key's watch" of src/client/transport/feed/DESIGN.md.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import { entry, version, watchingKey } from "./items.ts";
 import { ABSENT } from "./responses.ts";

@@ -1,4 +1,4 @@
-// The watches of keys and prefixes in "Resuming a watch" of src/client/DESIGN.md.
+// The watches of keys and prefixes in "Resuming a watch" of src/client/transport/feed/DESIGN.md.
 import type { Case } from "../case.ts";
 import { changes, OUTAGE, prefixRequest, version, watching, watchingKey } from "./items.ts";
 

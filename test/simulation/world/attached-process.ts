@@ -32,7 +32,7 @@ export interface AttachedProcessOptions {
   readonly roles?: Partial<Omit<wire.ProcessRoles, "$typeName">>;
 }
 
-/** A process beside a simulated node. It renews, gains and loses grants as in "Attaching" of src/client/DESIGN.md. */
+/** A process beside a simulated node. It renews, gains and loses grants as in src/client/attach/DESIGN.md. */
 export class AttachedProcess {
   readonly machine: Machine;
   /** Whether the process's calls and its stream are dropped. The process itself goes on. */

@@ -1,7 +1,7 @@
 """Decides when calls share a request.
 
 A call leaves at once while fewer than two requests are in flight. Otherwise it queues, and the whole queue leaves as a
-batch when a request ends or is late. "Shared requests" in src/client/DESIGN.md has all rules.
+batch when a request ends or is late. src/client/transport/DESIGN.md has all rules.
 """
 
 import asyncio

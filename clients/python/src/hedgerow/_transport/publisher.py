@@ -1,4 +1,4 @@
-"""Sends a client's messages to topics, in their order. "Publishing" in src/client/DESIGN.md has the rules."""
+"""Sends a client's messages to topics, in their order. src/client/transport/DESIGN.md has the rules."""
 
 import asyncio
 import contextvars

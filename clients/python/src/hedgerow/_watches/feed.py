@@ -1,4 +1,4 @@
-"""One stream that carries many watches and subscriptions. "The feed" in src/client/DESIGN.md has the rules."""
+"""One stream that carries many watches and subscriptions. src/client/transport/feed/DESIGN.md has the rules."""
 
 import asyncio
 import contextvars

@@ -2,7 +2,7 @@ import type { Clock } from "../runtime/runtime.ts";
 
 /** Bytes that pass in one turn of the event loop. A larger batch passes alone. */
 const TURN_BYTES = 256 * 1024;
-/** A call costs about as much processor time as this many bytes of its batch. */
+/** A call costs about as much CPU time as this many bytes of its batch. */
 const CALL_BYTES = 64 * 1024;
 
 /**

@@ -194,7 +194,7 @@ export class Committer {
     this.#isFlushing = false;
   }
 
-  /** After a full batch the small writes get one of their own, so that a backlog of large values delays no job or permit. */
+  /** After a full batch, small writes get their own batch. A backlog of large values then delays them by one commit. */
   #takeBatch(): QueuedWrite[] {
     const small = this.#wasFull ? this.#takeWrites(largeWriteFilter()) : [];
     return small.length > 0 ? small : this.#takeWrites(null);

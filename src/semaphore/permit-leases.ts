@@ -194,10 +194,11 @@ export class PermitLeases {
     };
     try {
       const { reply } = await askLeader(this.options, operation, findPermit, request);
-      if (reply.grant !== "") return reply;
-      // The previous leader may have released the permit for an earlier attempt.
+      // An earlier attempt may have released the permit. Another grant is then a later one, and must stay.
       const mayBeReleased = releaseGrant !== undefined && attempts > 1;
-      return mayBeReleased ? { grant: releaseGrant, waiting: false } : null;
+      if (mayBeReleased && reply.grant !== releaseGrant)
+        return { grant: releaseGrant, waiting: false };
+      return reply.grant === "" ? null : reply;
     } catch (error) {
       if (!HedgerowError.is(error, "not_found", "not_supported")) throw error;
       return { grant: this.#knownGrant(claim) ?? "", waiting: false };

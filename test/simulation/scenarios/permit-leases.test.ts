@@ -204,6 +204,22 @@ test("if the response to a release is lost, the caller still learns that it has 
   expect(story.owners()).toEqual([]);
 });
 
+test("a repeated release spares the permit that its owner has taken meanwhile", () => {
+  const [leader, second] = nodes;
+  let responses = 0;
+  changeFind((handle) => async (request, call) => {
+    // Without its id, the repetition is as new as it is to the next leader.
+    const response = await handle({ ...(request as object), releaseId: `${responses}` }, call);
+    if (responses++ > 0) return response;
+    await new Caller("a").acquire(0, leader);
+    throw new HedgerowError("outcome_unknown", "the response is lost");
+  });
+  const caller = new Caller("a");
+  story.value(caller.acquire(0, second));
+  expect(caller.release(second).value).toBe(true);
+  expect(story.owners()).toEqual(["a"]);
+});
+
 test("a node that knows an outdated grant releases the permit that the owner has now", () => {
   const [, second, third] = nodes;
   const caller = new Caller("a");

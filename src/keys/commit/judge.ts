@@ -209,7 +209,8 @@ function differenceOf(
   // Without its due row the version has been replaced, so its lock no longer matters.
   const lock = lockOfVersion(stored, snapshot.stored(ephemeralRowId(row.key)));
   if (lock === null || (lock.name === fence?.name && lock.token === fence.token)) return null;
-  return `and ends with token ${lock.token} of lock ${JSON.stringify(nameOfRow(lock.name))}`;
+  // The lock may be outside the caller's scope, so its name and token stay secret.
+  return "and ends with another lock or token";
 }
 
 /** The reason why a new write must not be committed; null if it may be. */

@@ -115,7 +115,8 @@ test.each([false, true])(
     const first = story.value(lockOf(pod).acquire());
     const written = put(first).value;
     expect(put(first).value).toEqual(written);
-    expect(put().error?.message).toContain(`ends with token ${first.token} of lock "jobs"`);
+    expect(put().error?.message).toContain("ends with another lock or token");
+    expect(put().error?.message).not.toContain("jobs");
     story.value(first.release());
     const second = story.value(lockOf(pod).acquire());
     expect(put(second).error?.code).toBe("conflict");

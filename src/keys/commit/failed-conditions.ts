@@ -8,11 +8,11 @@ import { keysOf } from "../write.ts";
 import { BatchSnapshot, type Candidate, type Plan } from "./judge.ts";
 
 /** Commits after a failed condition that expect another one. Their statements cost the database more CPU time. */
-const WARY_COMMITS = 32;
+const COMMITS_WITH_LOOKUP = 32;
 
 /** Keeps failed conditions from delaying other writes, and knows which refusals a promotion cannot undo. */
 export class FailedConditions {
-  #waryCommitsLeft = 0;
+  #lookupsLeft = 0;
   /** Whether the store may show versions that are not durable. */
   #showsUnconfirmed = false;
   /** All versions up to this timestamp are durable. */
@@ -21,7 +21,7 @@ export class FailedConditions {
   /** The shortcuts for the commit of a plan. `judged`: all writes of the plan. */
   shortcutsFor(plan: Plan<Candidate>, judged: readonly Candidate[]): CommitShortcuts {
     return {
-      lookup: () => (this.#waryCommitsLeft > 0 ? BatchSnapshot.lookupFor(judged) : null),
+      lookup: () => (this.#lookupsLeft > 0 ? BatchSnapshot.lookupFor(judged) : null),
       parts: () => partsOf(plan),
     };
   }
@@ -29,7 +29,7 @@ export class FailedConditions {
   /** Called with the outcome of each commit, and the snapshot that it was planned on. */
   onOutcome(outcome: CommitOutcome, snapshot: BatchSnapshot | null): void {
     const hasFailed = outcome.kind === "committed" ? outcome.omitted !== undefined : true;
-    this.#waryCommitsLeft = hasFailed ? WARY_COMMITS : this.#waryCommitsLeft - 1;
+    this.#lookupsLeft = hasFailed ? COMMITS_WITH_LOOKUP : this.#lookupsLeft - 1;
     if (outcome.kind === "refused" && outcome.isUnconfirmed === true) this.#showsUnconfirmed = true;
     if (outcome.kind !== "committed") return;
     // Not the commit's `time`: a commit without rows takes no lock, so a version with a smaller timestamp may follow.
@@ -49,10 +49,10 @@ export class FailedConditions {
  */
 function partsOf({ accepted, commit }: Plan<Candidate>): CommitPart[] | null {
   if (accepted.length < 2) return null;
-  const keysInDoubt = new Set<string>();
+  const conditionalKeys = new Set<string>();
   for (const { write } of accepted) {
-    if (write.changes.some(({ key }) => keysInDoubt.has(key))) return null;
-    if (write.conditions.length > 0) for (const key of keysOf(write)) keysInDoubt.add(key);
+    if (write.changes.some(({ key }) => conditionalKeys.has(key))) return null;
+    if (write.conditions.length > 0) for (const key of keysOf(write)) conditionalKeys.add(key);
   }
   const versions = new Map(commit.expected.map((version) => [version.key, version]));
   return accepted.map(({ rows, write }) => ({

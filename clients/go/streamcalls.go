@@ -214,7 +214,7 @@ func (s *streamSide) brokenError(failure *Error) *Error {
 		return failure
 	}
 	// failure is not wrapped: errors.Is must not find a code that implies that the stream had no effect.
-	return newError(ErrOutcomeUnknown, nil, "%s: the stream broke: %s", s.what, failure.Message)
+	return newError(ErrOutcomeUnknown, nil, "%s: the stream was cut (%s): check which messages took effect", s.what, failure.Message)
 }
 
 func streamFailureError(failure *pb.StreamFailure) *Error {

@@ -252,7 +252,7 @@ def test_lost_responses_repeat_no_message_and_a_lost_stream_is_an_error(server: 
         proxy.on_call = lose_first_response
         assert list(cluster.stream_to_leader(messages)) == messages
         proxy.on_call = forget_stream
-        with raises("outcome_unknown", "the stream has broken"):
+        with raises("outcome_unknown", "the stream was cut"):
             list(cluster.stream_to_leader(["a"]))
 
 

@@ -247,8 +247,7 @@ def _stream_error(error: HedgerowError) -> HedgerowError:
     """The error of a stream whose call has failed for good, or has an invalid response."""
     if error.code in _KEPT_CODES:
         return error
-    problem = "the stream has broken, and the other side may have received its messages"
-    return HedgerowError("outcome_unknown", f"{problem}: {error.message}")
+    return HedgerowError("outcome_unknown", f"the stream was cut ({error.message}): check which messages took effect")
 
 
 async def _async_generator_of(messages: Messages) -> AsyncGenerator[bytes | str, None]:

@@ -98,6 +98,7 @@ const SPANNER = [
   "test/unit/hedge-peers/emulator/mixed-cluster.test.ts",
 ];
 const ATTACH_STOPS = "test/interop/attach-stops.test.ts";
+const SCOPED_CLIENTS = "test/interop/scoped-clients.test.ts";
 const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
@@ -153,6 +154,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   OLDER_NODES,
   SPANNER,
   ATTACH_STOPS,
+  SCOPED_CLIENTS,
   FAKE_TIMERS,
   FROZEN_NODE,
   CLIENT_INSTALLERS,
@@ -252,6 +254,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       "interop",
       "client-{trial,controls,races}",
       "update-trial",
+      "scoped-clients",
       "test-nodes",
       "refused-connections",
     ),

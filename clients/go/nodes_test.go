@@ -27,6 +27,7 @@ import (
 const (
 	token         = "a-token-for-the-tests-0123456789"
 	readOnlyToken = "a-token-for-readers-0123456789"
+	scopedToken   = "a-token-with-a-scope-0123456789"
 	callbackKey   = "a-key-for-the-tests-0123456789"
 	patience      = 60 * time.Second
 	// A lease that must survive a busy machine, and whose length a test waits for.
@@ -35,6 +36,9 @@ const (
 
 // addresses are those of two nodes that all tests share. Their handler for sends is serveCallback.
 var addresses []string
+
+// scope has the rights of scopedToken. If it is set, connect uses that token by default.
+var scope = os.Getenv("TEST_SCOPE")
 
 // needsNodes is false in the runner of the clients' rules, which plays against a script.
 var needsNodes = true
@@ -82,7 +86,11 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 		}
 		os.RemoveAll(folder)
 	}
-	for name, text := range map[string]string{"tokens": "rw " + token + "\nro " + readOnlyToken, "keys": callbackKey} {
+	tokens := "rw " + token + "\nro " + readOnlyToken
+	if scope != "" {
+		tokens += "\nscope tests " + scopedToken + " " + scope
+	}
+	for name, text := range map[string]string{"tokens": tokens, "keys": callbackKey} {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
 			return nil, stop, err
 		}
@@ -124,6 +132,9 @@ func freeAddress() string {
 func connect(t testing.TB, config hedgerow.Config) *hedgerow.Client {
 	if config.Addresses == nil {
 		config.Addresses = addresses
+	}
+	if scope != "" {
+		config.Token = cmp.Or(config.Token, scopedToken)
 	}
 	config.Token, config.Timeout = cmp.Or(config.Token, token), cmp.Or(config.Timeout, patience)
 	config.Logger = slog.New(slog.DiscardHandler)

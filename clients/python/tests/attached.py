@@ -5,7 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from nodes import LEASE, LONG, Node, until
+from nodes import FULL_TOKEN, LEASE, LONG, Node, until
 
 import hedgerow
 
@@ -19,7 +19,7 @@ def attach_node(folder: Path, *flags: str, lease: int = LEASE) -> Node:
 
 
 def attach(address: str, **options: Any) -> hedgerow.AttachedCluster:
-    return hedgerow.attach(address, timeout=LONG, **options)
+    return hedgerow.attach(address, timeout=LONG, **{"token": FULL_TOKEN, **options})
 
 
 def until_owned(node: hedgerow.AttachedCluster, key: str) -> hedgerow.Owned:

@@ -26,6 +26,12 @@ LEASE = 20
 PERMIT_LEASE_FLAGS = ("--lease", f"{(LEASE - 2) // 2}s")
 """A node with these flags gives its permits a lease of `LEASE`."""
 
+SCOPE = os.environ.get("TEST_SCOPE")
+"""The rights of a scope. If set, nodes require tokens, and `connect` and `connect_async` use that of the scope."""
+FULL_TOKEN = SCOPE and "a-token-for-all-names-0123456789"
+_SCOPED_TOKEN = SCOPE and "a-token-with-a-scope-0123456789"
+_TOKEN_VARIABLES = {"HEDGEROW_CLIENT_TOKENS": f"rw {FULL_TOKEN},scope tests {_SCOPED_TOKEN} {SCOPE}"} if SCOPE else {}
+
 
 def _unused_ports() -> Iterator[int]:
     """Reserves blocks below the ephemeral ports by listening at their first port, as test/kit/ports.ts does."""
@@ -45,11 +51,11 @@ def free_port() -> int:
 
 
 def connect(addresses: str | list[str]) -> hedgerow.Cluster:
-    return hedgerow.connect(addresses, timeout=LONG)
+    return hedgerow.connect(addresses, token=_SCOPED_TOKEN, timeout=LONG)
 
 
 def connect_async(address: str) -> hedgerow.AsyncCluster:
-    return hedgerow.connect_async(address, timeout=LONG)
+    return hedgerow.connect_async(address, token=_SCOPED_TOKEN, timeout=LONG)
 
 
 def until(condition: Callable[[], object], timeout: float = 90) -> None:
@@ -113,7 +119,7 @@ class Node:
 
     def start(self) -> None:
         with self._log.open("a") as log:
-            self._process = subprocess.Popen(self._command, stdout=log, stderr=log, env={})
+            self._process = subprocess.Popen(self._command, stdout=log, stderr=log, env=_TOKEN_VARIABLES)
         try:
             until(self._is_ready)
         except BaseException:
@@ -129,7 +135,8 @@ class Node:
 
     def run(self, *arguments: str) -> None:
         """Runs a command of the command line against this node."""
-        subprocess.run([BINARY, *arguments, "--server", self.url], check=True, capture_output=True, env={})
+        variables = {"HEDGEROW_TOKEN": _SCOPED_TOKEN} if _SCOPED_TOKEN else {}
+        subprocess.run([BINARY, *arguments, "--server", self.url], check=True, capture_output=True, env=variables)
 
     def _is_ready(self) -> bool:
         assert self._process.poll() is None, self._log.read_text()

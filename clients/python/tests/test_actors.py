@@ -10,7 +10,7 @@ from pathlib import Path
 
 import nodes
 import pytest
-from attached import attach
+from attached import attach, attach_node
 from nodes import BINARY, LONG, connect, connect_async, raises
 from shop import Hold, OldTill, Sale, Show, Till
 
@@ -19,7 +19,12 @@ from hedgerow.testing import Node, start_node
 
 
 @pytest.fixture
-def server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
+def server(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Node]:
+    if nodes.SCOPE:
+        prefixes = ("--state-prefix=shows/", "--state-prefix=tills/")
+        with attach_node(tmp_path, *prefixes, lease=LONG // 2) as scoped, connect(scoped.url) as client:
+            yield Node(scoped.url, client)
+        return
     monkeypatch.setenv("HEDGEROW_BINARY", str(BINARY))
     with start_node(state_prefixes=["shows/", "tills/"], flags=["--lease", f"{LONG // 2}s"]) as node:
         yield node
@@ -116,7 +121,7 @@ def test_where_a_watch_of_the_key_expires_a_watch_of_the_actor_goes_on_at_the_cu
 
 def test_async_methods_migrate_a_state_which_older_code_then_cannot_get(server: Node) -> None:
     async def main(cluster: hedgerow.Cluster) -> None:
-        async with hedgerow.attach_async(server.address, actors=[Till], timeout=LONG) as node:
+        async with hedgerow.attach_async(server.address, actors=[Till], token=nodes.FULL_TOKEN, timeout=LONG) as node:
             till = node.actor(Till, "1")
             assert await till.state() == Till(takings=500)
             assert await till.call(Till.add, Sale(amount=1)) == 501

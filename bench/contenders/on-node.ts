@@ -9,7 +9,7 @@ import { type Client, type Job, prepareWork, type Release } from "./client-work.
 const TTL_SECONDS = 3_600;
 
 async function connectHedgerow(url: string, options: object = {}): Promise<Client> {
-  const cluster = connect(url, options);
+  const cluster = connect(url, { token: process.env.BENCH_TOKEN, ...options });
   const releaseOf =
     (held: { release(): Promise<unknown> }): Release =>
     () =>

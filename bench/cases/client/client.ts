@@ -43,6 +43,7 @@ import {
 import { type ClientFigure, figuresTable } from "./client-figures.ts";
 import { type NewMembers, startAtFollower } from "./client-follower.ts";
 import { clientPicture } from "./client-picture.ts";
+import { tokenCases } from "./client-tokens.ts";
 import { topicCases } from "./client-topics.ts";
 import type { Job, WorkName } from "../../contenders/client-work.ts";
 import { newFile } from "../../contenders/node.ts";
@@ -296,6 +297,7 @@ export function clientBenchmark(store: string, startStore: StartStore): Benchmar
     cases: [
       ...LANGUAGES.flatMap((language) => language.loads.map((load) => caseOf(language, load))),
       ...topicCases(startStore),
+      ...tokenCases(startStore),
     ],
     mayKeepServers: true,
     judge: (results) => [

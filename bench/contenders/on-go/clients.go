@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"os"
 	"reflect"
 	"sync"
 	"time"
@@ -59,7 +60,7 @@ var clients = map[string]func(url string) client{
 type hedgerowClient struct{ *hedgerow.Client }
 
 func connectHedgerow(url string) client {
-	return hedgerowClient{must(hedgerow.Connect(hedgerow.Config{Addresses: []string{url}}))}
+	return hedgerowClient{must(hedgerow.Connect(hedgerow.Config{Addresses: []string{url}, Token: os.Getenv("BENCH_TOKEN")}))}
 }
 
 func (c hedgerowClient) put(key, value string) { must(c.Put(ctx, key, value)) }

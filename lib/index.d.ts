@@ -222,6 +222,78 @@ interface ListPage {
     readonly nextPageToken: string | null;
 }
 
+/** Text is sent as UTF-8. */
+type Bytes = Uint8Array | string;
+/** Handles one message and returns the reply, at most 4 MiB. */
+type MessageHandler = (data: Uint8Array, context: MessageContext) => Bytes | undefined | Promise<Bytes | undefined>;
+interface MessageContext {
+    /** Aborts when the sender stops waiting, and when the node stops. */
+    readonly signal: AbortSignal;
+    /** Milliseconds until the sender's timeout. */
+    readonly timeoutMs: number;
+    /** Id of the message. All attempts of `sendToLeader` and all members of a broadcast see the same id. */
+    readonly id: string;
+    /**
+     * Number of the attempt, starting at 1. If it is greater, a handler on this or another node may have seen the message
+     * before.
+     */
+    readonly attempt: number;
+    /** Address of the sending node. */
+    readonly from: string;
+}
+interface SendToLeaderOptions extends CallOptions {
+    /**
+     * Maximum retries after attempts that may have delivered the message. A negative number retries until the timeout.
+     * Default 10.
+     */
+    readonly retries?: number | undefined;
+}
+interface BroadcastOptions extends CallOptions {
+    readonly skipSelf?: boolean | undefined;
+    /** Addresses of the receivers. Unknown addresses are ignored. Default: all members. */
+    readonly onlySendTo?: readonly string[] | undefined;
+}
+type BroadcastReply = {
+    readonly node: string;
+    readonly data: Uint8Array;
+} | {
+    readonly node: string;
+    readonly error: Error;
+};
+/** Messages of at most 4 MiB each. Do not reuse a buffer before the next message is requested. */
+type StreamInput = AsyncIterable<Bytes> | Iterable<Bytes>;
+interface StreamOptions extends CallOptions {
+    /** Data for the handler, at most 16 KiB. The node adds an `id` if there is none. */
+    readonly metadata?: Readonly<Record<string, string>> | undefined;
+}
+interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
+}
+/**
+ * Handles one stream. `messages` ends when the caller has sent all messages, and throws when the stream fails. The
+ * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
+ * this stream.
+ */
+type StreamHandler<Context = StreamContext> = (messages: AsyncIterableIterator<Uint8Array>, context: Context) => StreamInput | undefined | Promise<StreamInput | undefined>;
+interface StreamContext {
+    /** The `id` of the metadata. */
+    readonly id: string;
+    readonly metadata: Readonly<Record<string, string>>;
+    /** Address of the node that opened the stream. */
+    readonly from: string;
+    /** Aborts when the stream has ended, for any reason. */
+    readonly signal: AbortSignal;
+}
+/** Options of `sendToOwner`, and of an actor's calls. */
+interface SendToOwnerOptions extends CallOptions {
+    /**
+     * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
+     * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later.
+     */
+    readonly id?: string | undefined;
+    /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
+    readonly idTtl?: string | number | undefined;
+}
+
 /** The names of an actor's handle, and those that JavaScript gives a meaning. No method can have them. */
 type ReservedMethodName = "key" | "state" | "watch" | "with" | "then" | "toJSON" | "onAlarm" | "constructor" | "toString" | "valueOf" | "__proto__";
 /** The part of an actor that its callers need. */
@@ -245,12 +317,13 @@ interface ActorKey<State, Methods> {
     /** The actor's prefix and id. */
     readonly key: string;
     /**
-     * Returns the actor's methods with a timeout or a signal for each call.
+     * Returns the actor's methods with a timeout or a signal for each call, or with the id of one call.
      *
      * @example
      * await cluster.actor(Counter, "7").with({ timeoutMs: 2_000 }).add(1);
+     * await cluster.actor(Counter, "7").with({ id: "event-1" }).add(1); // adds once, however often it is called
      */
-    with(options: CallOptions): ActorCalls<Methods>;
+    with(options: SendToOwnerOptions): ActorCalls<Methods>;
     /**
      * Reads the stored state without a step; the initial state if the key is absent or deleted. Throws `no_handler` for a
      * state of a newer version, `handler_failed` for one that does not fit, and the errors of `getEntry`.
@@ -637,68 +710,6 @@ type SharderOptions = {
 } & MaglevOptions);
 type SharderChoice = SharderOptions | SharderOptions["algorithm"];
 
-/** Text is sent as UTF-8. */
-type Bytes = Uint8Array | string;
-/** Handles one message and returns the reply, at most 4 MiB. */
-type MessageHandler = (data: Uint8Array, context: MessageContext) => Bytes | undefined | Promise<Bytes | undefined>;
-interface MessageContext {
-    /** Aborts when the sender stops waiting, and when the node stops. */
-    readonly signal: AbortSignal;
-    /** Milliseconds until the sender's timeout. */
-    readonly timeoutMs: number;
-    /** Id of the message. All attempts of `sendToLeader` and all members of a broadcast see the same id. */
-    readonly id: string;
-    /**
-     * Number of the attempt, starting at 1. If it is greater, a handler on this or another node may have seen the message
-     * before.
-     */
-    readonly attempt: number;
-    /** Address of the sending node. */
-    readonly from: string;
-}
-interface SendToLeaderOptions extends CallOptions {
-    /**
-     * Maximum retries after attempts that may have delivered the message. A negative number retries until the timeout.
-     * Default 10.
-     */
-    readonly retries?: number | undefined;
-}
-interface BroadcastOptions extends CallOptions {
-    readonly skipSelf?: boolean | undefined;
-    /** Addresses of the receivers. Unknown addresses are ignored. Default: all members. */
-    readonly onlySendTo?: readonly string[] | undefined;
-}
-type BroadcastReply = {
-    readonly node: string;
-    readonly data: Uint8Array;
-} | {
-    readonly node: string;
-    readonly error: Error;
-};
-/** Messages of at most 4 MiB each. Do not reuse a buffer before the next message is requested. */
-type StreamInput = AsyncIterable<Bytes> | Iterable<Bytes>;
-interface StreamOptions extends CallOptions {
-    /** Data for the handler, at most 16 KiB. The node adds an `id` if there is none. */
-    readonly metadata?: Readonly<Record<string, string>> | undefined;
-}
-interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
-}
-/**
- * Handles one stream. `messages` ends when the caller has sent all messages, and throws when the stream fails. The
- * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
- * this stream.
- */
-type StreamHandler<Context = StreamContext> = (messages: AsyncIterableIterator<Uint8Array>, context: Context) => StreamInput | undefined | Promise<StreamInput | undefined>;
-interface StreamContext {
-    /** The `id` of the metadata. */
-    readonly id: string;
-    readonly metadata: Readonly<Record<string, string>>;
-    /** Address of the node that opened the stream. */
-    readonly from: string;
-    /** Aborts when the stream has ended, for any reason. */
-    readonly signal: AbortSignal;
-}
-
 /** An element of a subscription: a message, or a gap. */
 interface TopicMessage {
     /** Whether this element is a gap: earlier messages may be missing. Load your state again. */
@@ -893,7 +904,7 @@ interface ErrorExtras {
     readonly retryDelayMs?: number | undefined;
     /** For `conflict` of a conditional put: the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
-    /** For `conflict`, and for a key that the store cannot write: the affected key. */
+    /** For `conflict`, and for a key that the store cannot write: that key. For `forbidden`: the name that the scope lacks. */
     readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords | undefined;
@@ -1323,15 +1334,15 @@ interface Cluster extends AsyncDisposable {
      */
     send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;
     /**
-     * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Never
-     * delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
+     * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Without an `id`,
+     * never delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
      * timeout: twice the lease, minimum 10 s.
      *
      * @example
      * const reply = await cluster.sendToOwner("document-1", "a new line");
      * console.log(textOf(reply));
      */
-    sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+    sendToOwner(key: string, data: Bytes, options?: SendToOwnerOptions): Promise<Uint8Array>;
     /**
      * Returns the handle of the actor with this id: its methods, its state and a watch. Needs no I/O. The calls go to the
      * key's owner, which has the declaration in its option `actors`. Throws `invalid_argument` and `too_large`.
@@ -1761,23 +1772,37 @@ type Inputs<Parameters extends readonly unknown[]> = {
 /** The handlers of states, by the prefix of their keys. */
 type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Node>>>;
 /**
- * The handlers for the keys under one prefix. Each key has one state and one alarm. A handler changes `state` in place.
- * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
+ * The handlers for the keys under one prefix. Each key has a state and alarms. A handler changes `state` in place.
+ * The node stores the state and the alarms together before it replies. If the handler throws, nothing changes.
  */
-interface KeyState<State extends object, Node = ClusterMember> {
+interface KeyState<State extends object, Node = ClusterMember, AlarmName extends string = string> {
     /**
      * The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. All keys of a
      * process get the same values, so make ids and times in a step.
      */
     readonly initial: State;
     /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
-    readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node>) => HandlerReply | Promise<HandlerReply>;
+    readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node, NoInfer<AlarmName>>) => HandlerReply | Promise<HandlerReply>;
     /** Handles the key's alarm, at least once. After a throw it runs again, up to 10 attempts in all. */
-    readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
+    readonly onAlarm?: AlarmHandler<State, Node, NoInfer<AlarmName>> | undefined;
+    /**
+     * Up to 16 further alarms of each key, each with its own time and attempts. A name has up to 64 letters, digits, `_` and
+     * `-`, and begins with a letter. Needs nodes of 0.8.0 or later.
+     *
+     * @example
+     * keyState({
+     *   initial: { months: 0 },
+     *   onMessage: (_plan, _data, step) => step.setAlarm(60_000, "renew"),
+     *   alarms: { renew: { longestPauseMs: 3_600_000, run: (plan) => plan.months++ } },
+     * });
+     */
+    readonly alarms?: {
+        readonly [Name in AlarmName]: AlarmHandler<NoInfer<State>, Node, NoInfer<AlarmName>> | NamedAlarm<NoInfer<State>, Node, NoInfer<AlarmName>>;
+    } | undefined;
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
     /**
-     * Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192.
+     * Maximum alarm handlers that run at once in this process, from 1 to 192. Default 192.
      * If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
      */
     readonly maxConcurrentAlarms?: number | undefined;
@@ -1801,11 +1826,25 @@ interface KeyState<State extends object, Node = ClusterMember> {
      */
     readonly migrate?: ((json: Record<string, any>, from: number) => object) | undefined;
 }
+/** Handles an alarm, at least once. After a throw nothing is stored, and the alarm is retried. */
+type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string> = (state: State, step: KeyStep<Node, AlarmName>) => unknown;
+/** A named alarm with its retry policy. The policy is not stored, so a rollout changes it for pending alarms too. */
+interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = string> {
+    readonly run: AlarmHandler<State, Node, AlarmName>;
+    /** Attempts in all, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on. */
+    readonly attempts?: number | undefined;
+    /** Milliseconds after the first failed attempt. The pause doubles, and has a random part of up to a half. Default 1,000. */
+    readonly firstPauseMs?: number | undefined;
+    /** Maximum of that pause. Default: 10 minutes, or `firstPauseMs` if that is longer. */
+    readonly longestPauseMs?: number | undefined;
+    /** Milliseconds after which the step's signal aborts, and the attempt has failed. Default 30,000. */
+    readonly timeoutMs?: number | undefined;
+}
 /**
  * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
  * once the handler has ended.
  */
-interface KeyStep<Node = ClusterMember> {
+interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
     readonly key: string;
     /** Number of the attempt of this message or alarm, from 1. */
     readonly attempt: number;
@@ -1818,29 +1857,37 @@ interface KeyStep<Node = ClusterMember> {
     /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
     readonly node: Node;
     /**
-     * Calls `onAlarm` in `delayMs` milliseconds, in place of a pending alarm. Throws `invalid_argument` without `onAlarm`.
+     * Time of the named alarm that was pending when the step began; null if there was none, and in its own handler.
+     *
+     * @example
+     * if (step.alarmTimeOf("renew") === null) step.setAlarm(60_000, "renew");
+     */
+    alarmTimeOf(name: AlarmName): Date | null;
+    /**
+     * Calls `onAlarm`, or the handler of `name`, in `delayMs` milliseconds, in place of that alarm's pending time. Throws
+     * `invalid_argument` without such a handler.
      *
      * @example
      * step.setAlarm(20_000);
      */
-    setAlarm(delayMs: number): void;
+    setAlarm(delayMs: number, name?: AlarmName): void;
     /**
-     * Calls `onAlarm` at `time`, in place of a pending alarm; at once if the time has passed. Throws `invalid_argument`
-     * without `onAlarm`, for an invalid Date, and for one over 50 years ahead.
+     * Like `setAlarm`, for a point in time; at once if the time has passed. Also throws `invalid_argument` for an invalid
+     * Date, and for one over 50 years ahead.
      *
      * @example
      * step.setAlarmAt(new Date("2030-01-01T00:00:00Z"));
      */
-    setAlarmAt(time: Date): void;
+    setAlarmAt(time: Date, name?: AlarmName): void;
     /**
-     * Removes the key's alarm.
+     * Removes the alarm of `onAlarm`, or that of `name`.
      *
      * @example
      * step.cancelAlarm();
      */
-    cancelAlarm(): void;
+    cancelAlarm(name?: AlarmName): void;
     /**
-     * Deletes the key's state and alarm. The next message begins with the initial state.
+     * Deletes the key's state and alarms. The next message begins with the initial state.
      *
      * @example
      * step.delete();
@@ -1852,8 +1899,8 @@ interface KeyStep<Node = ClusterMember> {
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
  * state before it checks the calls of `method`.
  */
-type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>> = {
-    (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
+type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>, AlarmName extends string = string> = {
+    (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>): Result;
     readonly parameters: Parameters;
     readonly result?: ActorParameter | undefined;
     /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
@@ -1862,15 +1909,15 @@ type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Re
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
 /** The methods of an actor, by name. */
-interface ActorMethods<State> {
+interface ActorMethods<State, AlarmName extends string = string> {
     readonly [name: string]: {
-        (state: State, step: KeyStep, ...args: any): unknown;
+        (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
         readonly result?: ActorParameter | undefined;
     };
 }
-/** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
-interface Actor<State extends object, Methods = ActorMethods<State>> extends Omit<KeyState<State>, "onMessage"> {
+/** A kind of actor, as `actor` declares it. Each id has a state and alarms, and runs one method at a time. */
+interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
     /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
     readonly prefix: string;
     /** The methods that callers can use, each declared with `method`. */
@@ -1923,7 +1970,7 @@ type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Param
  * });
  * await attach("http://127.0.0.1:9090", { actors: [Counter] });
  */
-declare function actor<State extends object, Methods extends ActorMethods<State> & WithoutReservedNames>(declaration: Actor<State, Methods> & JsonState<State>): Actor<State, Methods>;
+declare function actor<State extends object, Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
@@ -1940,7 +1987,7 @@ declare function actor<State extends object, Methods extends ActorMethods<State>
  *   methods: { add: method([String], (guests, _step, name) => guests.names.push(name)) },
  * });
  */
-declare function method<State, const Parameters extends readonly ActorParameter[], Result>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result>;
+declare function method<State, const Parameters extends readonly ActorParameter[], Result, AlarmName extends string = string>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName>;
 /**
  * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
  * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
@@ -1949,14 +1996,14 @@ declare function method<State, const Parameters extends readonly ActorParameter[
  * @example
  * const count = method([], Integer, (guests: { names: string[] }) => guests.names.length);
  */
-declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">>;
+declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter, AlarmName extends string = string>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">, AlarmName>;
 /**
  * Declares a method without parameters.
  *
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
-declare function method<State, Result>(run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result>;
+declare function method<State, Result, AlarmName extends string = string>(run: ((state: State, step: KeyStep<ClusterMember, AlarmName>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName>;
 
 /** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
 type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
@@ -1998,7 +2045,7 @@ declare const Integer: ParameterSchema<number>;
  *   onAlarm: (_counter, step) => step.delete(),
  * });
  */
-declare function keyState<State extends object, Node = ClusterMember>(handlers: KeyState<State, Node>): KeyState<State, Node>;
+declare function keyState<State extends object, Node = ClusterMember, AlarmName extends string = string>(handlers: KeyState<State, Node, AlarmName>): KeyState<State, Node>;
 
 /** The four tiers of records, in the order in which they are filled. */
 declare const TIERS: readonly ["localMemory", "localDisk", "remoteMemory", "remoteDisk"];
@@ -2535,9 +2582,9 @@ type GossipPace = "fast" | "lan" | "wan";
 interface HttpOptions {
     /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs tokens or `open`. */
     readonly listen: string;
-    /** File of client tokens, one per line: `rw TOKEN` or `ro TOKEN`. Reloaded on change. Probes need no token. */
+    /** File of client tokens, one per line: `rw TOKEN`, `ro TOKEN` or `scope shop TOKEN rw:shop/*`. Reloaded on change. */
     readonly tokenFile?: string | undefined;
-    /** Client tokens in place of that file, for example from a variable: `rw TOKEN,ro TOKEN`. */
+    /** Client tokens in place of that file, for example from a variable: `rw TOKEN,ro TOKEN`. Probes need no token. */
     readonly tokens?: string | undefined;
     /** true: anyone who reaches the address may read and write, without a token. Default false. */
     readonly open?: boolean | undefined;
@@ -2883,7 +2930,7 @@ declare class Hedgerow implements HedgerowNode {
     members(): MemberInfo[];
     listMembers(options?: CallOptions): Promise<MemberInfo[]>;
     observe(observer: MembersObserver, options?: ObserveOptions): () => void;
-    sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+    sendToOwner(key: string, data: Bytes, options?: SendToOwnerOptions): Promise<Uint8Array>;
     actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
     ownerOf(key: string): MemberInfo | null;
     owned(key: string): OwnedKey | null;
@@ -2935,4 +2982,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

@@ -178,6 +178,12 @@ __export(exports_node, {
   LookUpSharderResponseSchema: () => LookUpSharderResponseSchema,
   LostRecordsSchema: () => LostRecordsSchema,
   MemberStatusSchema: () => MemberStatusSchema,
+  NamedAlarmChangeSchema: () => NamedAlarmChangeSchema,
+  NamedAlarmChangesSchema: () => NamedAlarmChangesSchema,
+  NamedAlarmHandlerSchema: () => NamedAlarmHandlerSchema,
+  NamedAlarmHandlersSchema: () => NamedAlarmHandlersSchema,
+  NamedAlarmTimeSchema: () => NamedAlarmTimeSchema,
+  NamedAlarmTimesSchema: () => NamedAlarmTimesSchema,
   NodeConditionSchema: () => NodeConditionSchema,
   NodeProcessesSchema: () => NodeProcessesSchema,
   NodeReportSchema: () => NodeReportSchema,
@@ -231,6 +237,8 @@ __export(exports_node, {
   SchedulesResponseSchema: () => SchedulesResponseSchema,
   SendRequestSchema: () => SendRequestSchema,
   SendResponseSchema: () => SendResponseSchema,
+  SendToOwnerOnceRequestSchema: () => SendToOwnerOnceRequestSchema,
+  SendToOwnerOnceResponseSchema: () => SendToOwnerOnceResponseSchema,
   SendToOwnerRequestSchema: () => SendToOwnerRequestSchema,
   SendToOwnerResponseSchema: () => SendToOwnerResponseSchema,
   ShardOwnerSchema: () => ShardOwnerSchema,
@@ -540,6 +548,10 @@ var isText = (given) => typeof given === "string";
 var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
 var TEXT = ["a string", isText];
 var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText)];
+var TTL = [
+  'a text such as "30s", or a number of milliseconds',
+  (given) => isText(given) || isNumber(given)
+];
 var YES_NO = ["true or false", (given) => typeof given === "boolean"];
 var NUMBER = ["a number", isNumber];
 var MILLISECONDS = ["a number of milliseconds", isNumber];
@@ -567,6 +579,7 @@ var KINDS = {
   fromId: TEXT,
   graceMs: MILLISECONDS,
   id: TEXT,
+  idTtl: TTL,
   if: ["an array of { key, version }", isObjectArray],
   ifVersion: TEXT,
   initial: YES_NO,
@@ -610,10 +623,7 @@ var KINDS = {
   token: TEXT,
   topic: TEXT,
   transaction: ["an object with if, put, delete", isObject],
-  ttl: [
-    'a text such as "30s", or a number of milliseconds',
-    (given) => isText(given) || isNumber(given)
-  ],
+  ttl: TTL,
   value: TEXT,
   version: TEXT,
   work: CALLBACK
@@ -625,6 +635,7 @@ var DELETE = [...TRANSACTION, "ifVersion"];
 var LOCK = ["leaseMs", "label"];
 var OPTIONS_OF = {
   call: CALL,
+  sendToOwner: [...CALL, "id", "idTtl"],
   put: [...DELETE, "noAppend", "ttl", "ephemeral"],
   update: [...CALL, "directWrite", "fence", "ttl", "ephemeral"],
   get: [...CALL, "limit"],
@@ -1191,6 +1202,49 @@ function textOrNull(data) {
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
 
+// src/portable/alarm-policies.ts
+var MAX_NAMED_ALARMS = 16;
+var MAX_OPTION = 2 ** 31 - 1;
+var DEFAULT_PAUSE_MS = { first: 1000, longest: 600000 };
+var POLICY_OPTIONS = ["attempts", "firstPauseMs", "longestPauseMs", "timeoutMs"];
+function isAlarmName(name) {
+  return typeof name === "string" && /^[A-Za-z][\w-]{0,63}$/.test(name);
+}
+function alarmPoliciesOf(what, declared) {
+  if (declared.length > MAX_NAMED_ALARMS)
+    throw usageError(`${what} has ${declared.length} names: give at most ${MAX_NAMED_ALARMS}`);
+  const policies = new Map;
+  for (const alarm of declared) {
+    const name = JSON.stringify(alarm.name.slice(0, 80));
+    if (!isAlarmName(alarm.name)) {
+      const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
+      throw usageError(`${what} has the invalid name ${name}: ${fix}`);
+    }
+    if (policies.has(alarm.name))
+      throw usageError(`${what} has the name ${name} twice: drop one`);
+    policies.set(alarm.name, policyOf(`${what}.${alarm.name}`, alarm));
+  }
+  return policies.size === 0 ? undefined : policies;
+}
+function policyOf(what, alarm) {
+  for (const option of POLICY_OPTIONS) {
+    const value = alarm[option];
+    if (value === undefined || option === "attempts" && value === Infinity)
+      continue;
+    if (!Number.isInteger(value) || value < 1 || value > MAX_OPTION)
+      throw usageError(`${what}.${option} is invalid: give a whole number from 1 to ${MAX_OPTION}`);
+  }
+  const {
+    attempts = Infinity,
+    firstPauseMs = Math.min(DEFAULT_PAUSE_MS.first, alarm.longestPauseMs ?? Infinity),
+    longestPauseMs = Math.max(DEFAULT_PAUSE_MS.longest, firstPauseMs),
+    timeoutMs = DEFAULT_ALARM_TIMEOUT_MS
+  } = alarm;
+  if (firstPauseMs > longestPauseMs)
+    throw usageError(`${what}: the first pause exceeds the longest: correct one of them`);
+  return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
+}
+
 // src/portable/nested-kinds.ts
 class NestedKinds {
   #fields;
@@ -1487,6 +1541,7 @@ var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 var MAX_CONCURRENT_ALARMS = 192;
 var STATE_OPTIONS = [
   "onAlarm",
+  "alarms",
   "alarmTimeoutMs",
   "maxConcurrentAlarms",
   "version",
@@ -1502,11 +1557,12 @@ function checkedKeyState(what, given, initialFields = "required") {
   const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
-  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
+  const named = checkedAlarms(`${what}.alarms`, handlers);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers, named.namedHandlers.size);
   const handleMessage = (state, data, step) => handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
-      return { handlers, handleMessage, json, alarmTimeoutMs: null };
+      return { handlers, handleMessage, json, ...named, alarmTimeoutMs: null };
     throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
   }
   if (typeof onAlarm !== "function")
@@ -1516,13 +1572,28 @@ function checkedKeyState(what, given, initialFields = "required") {
     const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
-  return { handlers, handleMessage, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+  return { handlers, handleMessage, json, ...named, alarmTimeoutMs: Math.ceil(timeoutMs) };
 }
-function checkAlarmLimit(what, handlers) {
+function checkedAlarms(what, { alarms = {} }) {
+  if (!isObject(alarms))
+    throw usageError(`${what} is ${kindOf(alarms)}: give an object with a handler for each name`);
+  const namedHandlers = new Map;
+  const declared = [];
+  for (const [name, given] of Object.entries(alarms)) {
+    const alarm = typeof given === "function" ? { run: given } : given;
+    if (!isObject(alarm) || typeof alarm.run !== "function")
+      throw usageError(`${what}.${name} has no handler: give a function, or { run }`);
+    checkOptionNames(`${what}.${name}`, alarm, ["run", ...POLICY_OPTIONS]);
+    namedHandlers.set(name, (state, step) => alarm.run(state, step));
+    declared.push({ ...alarm, name });
+  }
+  return { namedAlarms: alarmPoliciesOf(what, declared), namedHandlers };
+}
+function checkAlarmLimit(what, handlers, names) {
   const { maxConcurrentAlarms: limit, onAlarm } = handlers;
   if (limit === undefined)
     return;
-  if (onAlarm === undefined)
+  if (onAlarm === undefined && names === 0)
     throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
     throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
@@ -1712,52 +1783,86 @@ var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
   handlesAlarm;
+  declared;
   timeMs;
-  change = {};
+  #plain = {};
+  #named = null;
+  #deletes = false;
   #phase = "running";
-  constructor(handlesAlarm, timeMs) {
+  constructor(handlesAlarm, declared, timeMs) {
     this.handlesAlarm = handlesAlarm;
+    this.declared = declared;
     this.timeMs = timeMs;
   }
-  setAlarm(delayMs) {
-    this.#checkMaySetAlarm("setAlarm");
+  get change() {
+    if (this.#deletes)
+      return { delete: true };
+    if (this.#named === null)
+      return this.#plain;
+    return { ...this.#plain, namedAlarms: [...this.#named.values()] };
+  }
+  get setsAlarm() {
+    const sets = ({ alarmInMs }) => alarmInMs !== undefined;
+    return sets(this.#plain) || this.#named !== null && [...this.#named.values()].some(sets);
+  }
+  setAlarm(delayMs, name) {
+    this.#checkMaySetAlarm("setAlarm", name);
     if (!Number.isFinite(delayMs) || delayMs > MAX_ALARM_DELAY_MS) {
       const fix = "give a delay, not a time, in milliseconds and of at most 50 years";
       throw usageError(`setAlarm: the delay is invalid: ${fix}`);
     }
-    this.change = { alarmInMs: Math.max(0, delayMs) };
+    this.#record(name, { alarmInMs: Math.max(0, delayMs) });
   }
-  setAlarmAt(time) {
-    this.#checkMaySetAlarm("setAlarmAt");
+  setAlarmAt(time, name) {
+    this.#checkMaySetAlarm("setAlarmAt", name);
     const alarmAtMs = millisecondsOf(time);
     const delayMs = alarmAtMs - this.timeMs;
     if (!(delayMs <= MAX_ALARM_DELAY_MS))
       throw usageError("setAlarmAt: the time is invalid: give a Date at most 50 years ahead");
-    this.change = { alarmAtMs, alarmInMs: Math.max(0, delayMs) };
+    this.#record(name, { alarmAtMs, alarmInMs: Math.max(0, delayMs) });
   }
-  cancelAlarm() {
+  cancelAlarm(name) {
     this.#checkRunning("cancelAlarm");
-    if (!this.change.delete)
-      this.change = { cancelAlarm: true };
+    if (name !== undefined)
+      this.checkName("cancelAlarm", name);
+    this.#record(name, { cancelAlarm: true });
   }
   delete() {
     this.#checkRunning("delete");
-    this.change = { delete: true };
+    this.#deletes = true;
+  }
+  checkName(method, name) {
+    if (this.declared === undefined || !isAlarmName(name))
+      throw unknownNameError(method, name);
   }
   end() {
     this.#phase = "ended";
   }
-  #checkMaySetAlarm(method) {
+  #record(name, change) {
+    if (name === undefined)
+      this.#plain = change;
+    else
+      this.#named = (this.#named ?? new Map).set(name, { name, ...change });
+  }
+  #checkMaySetAlarm(method, name) {
     this.#checkRunning(method);
-    if (!this.handlesAlarm)
-      throw usageError(`${method}: the state has no onAlarm: add one`);
-    if (this.change.delete)
+    if (name !== undefined && this.declared?.has(name) !== true)
+      throw unknownNameError(method, name);
+    if (name === undefined && !this.handlesAlarm) {
+      const fix = this.declared === undefined ? "add one" : "add one, or give an alarm's name";
+      throw usageError(`${method}: the state has no onAlarm: ${fix}`);
+    }
+    if (this.#deletes)
       throw usageError(`${method}: the step has deleted the key: drop one of the two calls`);
   }
   #checkRunning(method) {
     if (this.#phase === "ended")
       throw usageError(`${method}: the step has ended: call it before the handler returns`);
   }
+}
+function unknownNameError(method, name) {
+  const shown = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : kindOf(name);
+  return usageError(`${method}: no alarm has the name ${shown}: correct it, or add it to alarms`);
 }
 function millisecondsOf(date) {
   const isDate = Object.prototype.toString.call(date) === "[object Date]";
@@ -1785,24 +1890,34 @@ class KeyStateRunner {
   alarmTimeoutMs(prefix) {
     return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
   }
+  namedAlarms(prefix) {
+    return this.#byPrefix.get(prefix)?.namedAlarms;
+  }
   maxConcurrentAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
   async run(request, context) {
-    const { prefix, data, state: stored } = request;
+    const { prefix, data, alarmName, state: stored } = request;
     const keyState = this.#byPrefix.get(prefix);
-    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
-      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
+    if (keyState === undefined)
+      throw noStepHandlerError(prefix, "handlers");
+    const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
+    if (alarmName !== undefined && named === undefined)
+      throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
+    if (data === null && named === undefined && keyState.alarmTimeoutMs === null)
+      throw noStepHandlerError(prefix, "onAlarm");
     const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
+    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, keyState.namedAlarms, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node());
     let returned;
     try {
-      if (data === null)
+      if (named !== undefined)
+        await named(state, step);
+      else if (data === null)
         await handlers.onAlarm?.(state, step);
       else
         returned = await handleMessage(state, data, step, warnings);
@@ -1822,7 +1937,7 @@ class KeyStateRunner {
     if (changed !== undefined) {
       for (const path of objects?.lostFields() ?? [])
         warnings.warnOfReplacedField(context.key, path);
-    } else if (stored === null ? change.alarmInMs !== undefined : json.mayDecodeDifferently(context.key, stored, before))
+    } else if (stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before))
       changed = json.encodeChanged(context.key, state, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
@@ -1831,7 +1946,7 @@ function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
   return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
 }
-function stepOf({ data, alarmAt }, context, calls) {
+function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   return {
     key: context.key,
     attempt: context.attempt,
@@ -1841,10 +1956,15 @@ function stepOf({ data, alarmAt }, context, calls) {
     get time() {
       return new Date(calls.timeMs);
     },
-    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
-    setAlarm: (delayMs) => calls.setAlarm(delayMs),
-    setAlarmAt: (time) => calls.setAlarmAt(time),
-    cancelAlarm: () => calls.cancelAlarm(),
+    alarmTime: data === null && alarmName === undefined || alarmAt === null ? null : new Date(alarmAt),
+    alarmTimeOf(name) {
+      calls.checkName("alarmTimeOf", name);
+      const at = namedAlarmTimes?.get(name);
+      return at === undefined ? null : new Date(at);
+    },
+    setAlarm: (delayMs, name) => calls.setAlarm(delayMs, name),
+    setAlarmAt: (time, name) => calls.setAlarmAt(time, name),
+    cancelAlarm: (name) => calls.cancelAlarm(name),
     delete: () => calls.delete()
   };
 }
@@ -2394,6 +2514,7 @@ function checkClientOptions(options) {
     urls,
     timeoutMs,
     retries,
+    retriesOverloaded: true,
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
     interceptors,
@@ -2931,7 +3052,7 @@ function actorHandle(cluster, { clock, logger }, declaration, id) {
   const own = {
     key,
     with(options) {
-      checkArguments("with", {}, options, OPTIONS_OF.call);
+      checkArguments("with", {}, options, OPTIONS_OF.sendToOwner);
       return callsWith(options);
     },
     async state(options) {
@@ -3583,7 +3704,7 @@ var import_protocol_connect = require("@connectrpc/connect/protocol-connect");
 // src/gen/hedgerow/v1/hedgerow_pb.ts
 var import_codegenv2 = require("@bufbuild/protobuf/codegenv2");
 var import_wkt3 = require("@bufbuild/protobuf/wkt");
-var file_hedgerow_v1_hedgerow = /* @__PURE__ */ import_codegenv2.fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIrcDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBEi0KDGhhbmRsZXJfZ2FwcxgNIAMoCzIXLmhlZGdlcm93LnYxLkhhbmRsZXJHYXBCCgoIX3Byb2JsZW1CCQoHX2F0dGFjaCJHCgpIYW5kbGVyR2FwEgwKBHJvbGUYASABKAkSDQoFY2F1c2UYAiABKAkSDwoHcHJvYmxlbRgDIAEoCRILCgNmaXgYBCABKAkiVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJInUKEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSAASFwoKZXJyb3JfY29kZRgEIAEoCUgBiAEBQgkKB291dGNvbWVCDQoLX2Vycm9yX2NvZGUiYAoVU3RyZWFtVG9MZWFkZXJSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIvCgRvcGVuGAIgASgLMh8uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuSABCBgoEcGFydCKGAQoSU3RyZWFtVG9MZWFkZXJPcGVuEj8KCG1ldGFkYXRhGAEgAygLMi0uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuLk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIiYKFlN0cmVhbVRvTGVhZGVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJiChZTdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIwCgRvcGVuGAIgASgLMiAuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3BlbkgAQgYKBHBhcnQisQEKE1N0cmVhbUJyb2FkY2FzdE9wZW4SQAoIbWV0YWRhdGEYASADKAsyLi5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuLk1ldGFkYXRhRW50cnkSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEicQoXU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASLQoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmVIAEIJCgdvdXRjb21lIi4KDVN0cmVhbUZhaWx1cmUSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIiwKCUJ5dGVCYXRjaBIOCgZ2YWx1ZXMYASABKAwSDwoHb2Zmc2V0cxgCIAEoDCKxAQoRT3BlblN0cmVhbVJlcXVlc3QSPgoIbWV0YWRhdGEYASADKAsyLC5oZWRnZXJvdy52MS5PcGVuU3RyZWFtUmVxdWVzdC5NZXRhZGF0YUVudHJ5EisKB21lbWJlcnMYAiABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1NZW1iZXJzGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI4Cg1TdHJlYW1NZW1iZXJzEhEKCXNraXBfc2VsZhgBIAEoCBIUCgxvbmx5X3NlbmRfdG8YAiADKAkiVAoST3BlblN0cmVhbVJlc3BvbnNlEg4KBnN0cmVhbRgBIAEoCRIZChFtYXhfbWVzc2FnZV9ieXRlcxgCIAEoDRITCgtiYXRjaF9ieXRlcxgDIAEoDSKNAQoSV3JpdGVTdHJlYW1SZXF1ZXN0Eg4KBnN0cmVhbRgBIAEoCRIQCghzZXF1ZW5jZRgCIAEoBBIoCghtZXNzYWdlcxgDIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaBILCgNlbmQYBCABKAgSEwoGb2ZmZXJzGAUgASgISACIAQFCCQoHX29mZmVycyJaChNXcml0ZVN0cmVhbVJlc3BvbnNlEhAKCGFjY2VwdGVkGAEgASgIEg4KBmNsb3NlZBgCIAEoCBIMCgRmdWxsGAMgASgIEhMKC2JhdGNoX2J5dGVzGAQgASgNIocBChFSZWFkU3RyZWFtUmVxdWVzdBIOCgZzdHJlYW0YASABKAkSEAoIc2VxdWVuY2UYAiABKAQSFQoIcmVjZWl2ZWQYAyABKARIAIgBARIaCg1vZmZlcmVkX2J5dGVzGAQgASgNSAGIAQFCCwoJX3JlY2VpdmVkQhAKDl9vZmZlcmVkX2J5dGVzIqkBChJSZWFkU3RyZWFtUmVzcG9uc2USJgoFcGFydHMYASADKAsyFy5oZWRnZXJvdy52MS5TdHJlYW1QYXJ0EgsKA2VuZBgCIAEoCBIrCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZRIMCgRpZGxlGAQgASgIEhUKDXdhbnRzX3JlY2VpcHQYBSABKAgSDAoEZnVsbBgGIAEoCCImChNBd2FpdFN0cmVhbXNSZXF1ZXN0Eg8KB3N0cmVhbXMYASADKAkiJQoUQXdhaXRTdHJlYW1zUmVzcG9uc2USDQoFcmVhZHkYASADKAkicQoKU3RyZWFtUGFydBIMCgRub2RlGAEgASgJEigKCG1lc3NhZ2VzGAIgASgLMhYuaGVkZ2Vyb3cudjEuQnl0ZUJhdGNoEisKB2ZhaWx1cmUYAyABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlIiQKEkNsb3NlU3RyZWFtUmVxdWVzdBIOCgZzdHJlYW0YASABKAkiFQoTQ2xvc2VTdHJlYW1SZXNwb25zZSJUCg9XYXRjaExvZ1JlcXVlc3QSCwoDa2V5GAEgASgJEhQKB2Zyb21faWQYAiABKAlIAIgBARISCgpoZWFydGJlYXRzGAMgASgIQgoKCF9mcm9tX2lkIjUKEFdhdGNoTG9nUmVzcG9uc2USIQoFZW50cnkYASABKAsyEi5oZWRnZXJvdy52MS5FbnRyeSJmChJXYXRjaFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEg4KBmN1cnNvchgCIAEoCRISCgpoZWFydGJlYXRzGAMgASgIEhIKBXRpbWVkGAQgASgISACIAQFCCAoGX3RpbWVkIsMBChNXYXRjaFByZWZpeFJlc3BvbnNlEiMKB2VudHJpZXMYASADKAsyEi5oZWRnZXJvdy52MS5FbnRyeRIOCgZjdXJzb3IYAiABKAkSDgoGc3luY2VkGAMgASgIEg8KB3BhcnRpYWwYBCABKAgSKgoGb3V0YWdlGAUgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZRIqCgdlbGFwc2VkGAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImIKDlB1Ymxpc2hSZXF1ZXN0EisKCG1lc3NhZ2VzGAEgAygLMhkuaGVkZ2Vyb3cudjEuVG9waWNNZXNzYWdlEhEKCXB1Ymxpc2hlchgCIAEoCRIQCghzZXF1ZW5jZRgDIAEoBCIrCgxUb3BpY01lc3NhZ2USDQoFdG9waWMYASABKAkSDAoEZGF0YRgCIAEoDCIRCg9QdWJsaXNoUmVzcG9uc2UiNQoQU3Vic2NyaWJlUmVxdWVzdBINCgV0b3BpYxgBIAEoCRISCgpoZWFydGJlYXRzGAIgASgIIi4KEVN1YnNjcmliZVJlc3BvbnNlEgsKA2dhcBgBIAEoCBIMCgRkYXRhGAIgAygMIjYKEFdhdGNoRmVlZFJlcXVlc3QSIgoDYWRkGAEgAygLMhUuaGVkZ2Vyb3cudjEuRmVlZEl0ZW0iqQIKEVdhdGNoRmVlZFJlc3BvbnNlEgsKA2lkcxgBIAMoDRIOCgRmZWVkGAIgASgJSAASLgoGb3BlbmVkGAMgASgLMhwuaGVkZ2Vyb3cudjEuRmVlZEl0ZW1zT3BlbmVkSAASLAoDbG9nGAQgASgLMh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZUgAEjIKBnByZWZpeBgFIAEoCzIgLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVzcG9uc2VIABIvCgV0b3BpYxgGIAEoCzIeLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlc3BvbnNlSAASKwoHZmFpbHVyZRgHIAEoCzIYLmhlZGdlcm93LnYxLkZlZWRGYWlsdXJlSABCBwoFZXZlbnQiEQoPRmVlZEl0ZW1zT3BlbmVkIkgKC0ZlZWRGYWlsdXJlEg8KB21lc3NhZ2UYASABKAkSKAoGZGV0YWlsGAIgASgLMhguaGVkZ2Vyb3cudjEuRXJyb3JEZXRhaWwisQEKCEZlZWRJdGVtEgoKAmlkGAEgASgNEisKA2xvZxgCIAEoCzIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdEgAEjEKBnByZWZpeBgDIAEoCzIfLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVxdWVzdEgAEi4KBXRvcGljGAQgASgLMh0uaGVkZ2Vyb3cudjEuU3Vic2NyaWJlUmVxdWVzdEgAQgkKB3JlcXVlc3QiVQoRQ2hhbmdlRmVlZFJlcXVlc3QSDAoEZmVlZBgBIAEoCRIiCgNhZGQYAiADKAsyFS5oZWRnZXJvdy52MS5GZWVkSXRlbRIOCgZyZW1vdmUYAyADKA0iFAoSQ2hhbmdlRmVlZFJlc3BvbnNlIoYBCg9Ib2xkTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBCABKAkSEgoFbGFiZWwYBSABKAlIAIgBAUIICgZfbGFiZWwiSwoQSG9sZExvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJ5ChRIb2xkU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCSJQChVIb2xkU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iHwoPS2VlcEhvbGRSZXF1ZXN0EgwKBGhvbGQYASABKAkiPAoQS2VlcEhvbGRSZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiLXAQoSQWNxdWlyZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgV0b2tlbhgEIAEoCRIpCgZ3YWl0ZWQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEgoFbGFiZWwYBiABKAlIAIgBARIUCgd3YWl0X2lkGAcgASgJSAGIAQFCCAoGX2xhYmVsQgoKCF93YWl0X2lkIk4KE0FjcXVpcmVMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMQoSUmVsZWFzZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiJwoTUmVsZWFzZUxvY2tSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCLJAQoXQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkSKQoGd2FpdGVkGAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKB3dhaXRfaWQYByABKAlIAIgBAUIKCghfd2FpdF9pZCJTChhBY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iUgoXUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCRIRCgRob2xkGAMgASgJSACIAQFCBwoFX2hvbGQiLAoYUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIiQKEUNhbmNlbFdhaXRSZXF1ZXN0Eg8KB3dhaXRfaWQYASABKAkiFAoSQ2FuY2VsV2FpdFJlc3BvbnNlIisKDUNsYWltc1JlcXVlc3QSEQoEbmFtZRgBIAEoCUgAiAEBQgcKBV9uYW1lIqgBCg5DbGFpbXNSZXNwb25zZRItCgpsZWFzZV9sZWZ0GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEicKBWxvY2tzGAIgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSLAoKc2VtYXBob3JlcxgDIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEhAKCGxlZnRfb3V0GAQgASgNItcBCgtDbGFpbVN0YXR1cxIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEiYKB2hvbGRlcnMYAyADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIMCgRoZWxkGAQgASgNEiYKB3dhaXRlcnMYBSADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIPCgd3YWl0aW5nGAYgASgNEg0KBXRva2VuGAcgASgJEi0KCmxlYXNlX2xlZnQYCCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24inQEKCENsYWltYW50EgwKBG5vZGUYASABKAkSDQoFb3duZXIYAiABKAkSKQoGd2FpdGVkGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWxhYmVsGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdyZXZva2VkGAYgASgIIjAKEVJldm9rZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiZwoSUmV2b2tlTG9ja1Jlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMgoTUmV2b2tlUGVybWl0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBW93bmVyGAIgASgJImkKFFJldm9rZVBlcm1pdFJlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iLAoPU3RlcERvd25SZXF1ZXN0EgoKAnRvGAEgASgJEg0KBXRva2VuGAIgASgJIkEKEFN0ZXBEb3duUmVzcG9uc2USDgoGZm9ybWVyGAEgASgJEg4KBmxlYWRlchgCIAEoCRINCgV0b2tlbhgDIAEoCSIPCg1TaGFyZHNSZXF1ZXN0IkkKDlNoYXJkc1Jlc3BvbnNlEg4KBnNoYXJkcxgBIAEoDRInCgZvd25lcnMYAiADKAsyFy5oZWRnZXJvdy52MS5TaGFyZE93bmVyIi0KClNoYXJkT3duZXISDwoHYWRkcmVzcxgBIAEoCRIOCgZzaGFyZHMYAiADKA0iFgoUU3RhdGVQcmVmaXhlc1JlcXVlc3QiKQoVU3RhdGVQcmVmaXhlc1Jlc3BvbnNlEhAKCHByZWZpeGVzGAEgAygJIj0KFUFkZFN0YXRlUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSFAoMdHJpbV9oaXN0b3J5GAIgASgIIicKFkFkZFN0YXRlUHJlZml4UmVzcG9uc2USDQoFYWRkZWQYASABKAgiKgoYUmVtb3ZlU3RhdGVQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCSIbChlSZW1vdmVTdGF0ZVByZWZpeFJlc3BvbnNlIhQKEkFsYXJtQ291bnRzUmVxdWVzdCJTChNBbGFybUNvdW50c1Jlc3BvbnNlEisKCHByZWZpeGVzGAEgAygLMhkuaGVkZ2Vyb3cudjEuUHJlZml4QWxhcm1zEg8KB3BhcnRpYWwYAiABKAgifwoMUHJlZml4QWxhcm1zEg4KBnByZWZpeBgBIAEoCRIPCgdwZW5kaW5nGAIgASgNEgwKBGxhdGUYAyABKA0SDgoGZmFpbGVkGAQgASgNEjAKC2xhdGVfY2F1c2VzGAUgAygLMhsuaGVkZ2Vyb3cudjEuTGF0ZUFsYXJtQ2F1c2UiSQoOTGF0ZUFsYXJtQ2F1c2USDAoEdGV4dBgBIAEoCRINCgVjb3VudBgCIAEoDRILCgNrZXkYAyABKAkSDQoFZXJyb3IYBCABKAkiZgoNQWxhcm1zUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSJwoGcGhhc2VzGAIgAygOMhcuaGVkZ2Vyb3cudjEuQWxhcm1QaGFzZRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDSJICg5BbGFybXNSZXNwb25zZRIoCgZhbGFybXMYASADKAsyGC5oZWRnZXJvdy52MS5BbGFybVN0YXR1cxIMCgRuZXh0GAIgASgJIo0BCgtBbGFybVN0YXR1cxILCgNrZXkYASABKAkSJgoFcGhhc2UYAiABKA4yFy5oZWRnZXJvdy52MS5BbGFybVBoYXNlEigKBHRpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCGF0dGVtcHRzGAQgASgNEg0KBWVycm9yGAUgASgJIjMKElJldHJ5QWxhcm1zUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFYWZ0ZXIYAiABKAkiNAoTUmV0cnlBbGFybXNSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNEgwKBG5leHQYAiABKAkiEgoQU2NoZWR1bGVzUmVxdWVzdCJDChFTY2hlZHVsZXNSZXNwb25zZRIuCglzY2hlZHVsZXMYASADKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyKaAgoOU2NoZWR1bGVTdGF0dXMSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCRIoCgRuZXh0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxsYXN0X3N1Y2Nlc3MYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiQKBHJ1bnMYBiADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSFQoNbGVnYWN5X2hvbGRlchgHIAEoCRIyCglwYXVzZWRfYXQYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSACIAQFCDAoKX3BhdXNlZF9hdCLaAQoJUnVuU3RhdHVzEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB2F0dGVtcHQYAiABKA0SDAoEbm9kZRgDIAEoCRIpCgViZWdhbhgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFZW5kZWQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB291dGNvbWUYBiABKAkSDQoFZXJyb3IYByABKAkSDgoGbWFudWFsGAggASgIIiMKE1NjaGVkdWxlUnVuc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI8ChRTY2hlZHVsZVJ1bnNSZXNwb25zZRIkCgRydW5zGAEgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiIKElJ1blNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIjoKE1J1blNjaGVkdWxlUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiQKFFBhdXNlU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiRgoVUGF1c2VTY2hlZHVsZVJlc3BvbnNlEi0KCHNjaGVkdWxlGAEgASgLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMiJQoVUmVzdW1lU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiRwoWUmVzdW1lU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFURlbGV0ZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2UiogIKEUFjcXVpcmVSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SDwoHcmV0cmllcxgFIAEoDRIqCgd0aW1lb3V0GAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhUKCGNhdGNoX3VwGAcgASgISACIAQESDgoGd29ya2VyGAggASgJEicKBHdhaXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYCiABKAgSFAoHd2FpdF9pZBgLIAEoCUgBiAEBQgsKCV9jYXRjaF91cEIKCghfd2FpdF9pZCKoAQoSQWNxdWlyZVJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cxIMCgRsb2NrGAIgASgJEg0KBXRva2VuGAMgASgJEigKBWxlYXNlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAUgASgIEhQKDG92ZXJydWxlZF9ieRgGIAEoCSIuCg9SZW5ld1J1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJPChBSZW5ld1J1blJlc3BvbnNlEigKBWxlYXNlGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCXRpbWVkX291dBgCIAEoCCJPChBGaW5pc2hSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkSDwoHb3V0Y29tZRgDIAEoCRINCgVlcnJvchgEIAEoCSI4ChFGaW5pc2hSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiXAoRU3BpbGxXcml0ZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIoCgZsaW1pdHMYAiABKAsyGC5oZWRnZXJvdy52MS5TcGlsbExpbWl0cxIPCgdyZWNvcmRzGAMgAygMIowBCgtTcGlsbExpbWl0cxIZCgxtZW1vcnlfYnl0ZXMYASABKARIAIgBARIXCgpkaXNrX2J5dGVzGAIgASgESAGIAQESKQoGZXhwaXJ5GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uQg8KDV9tZW1vcnlfYnl0ZXNCDQoLX2Rpc2tfYnl0ZXMiXwoSU3BpbGxXcml0ZVJlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSJwoFc3RvcmUYAiABKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cxIPCgdjcmVhdGVkGAMgASgIIvcDCgtTcGlsbFN0YXR1cxIPCgdyZWNvcmRzGAEgASgEEg0KBWJ5dGVzGAIgASgEEiwKDGxvY2FsX21lbW9yeRgDIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIqCgpsb2NhbF9kaXNrGAQgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEi0KDXJlbW90ZV9tZW1vcnkYBSABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKwoLcmVtb3RlX2Rpc2sYBiABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISDAoEbmFtZRgHIAEoCRIoCgZsaW1pdHMYCCABKAsyGC5oZWRnZXJvdy52MS5TcGlsbExpbWl0cxISCgpyZWZlcmVuY2VzGAkgASgNEgwKBGxvc3QYCiABKAQSFAoMb3V0X29mX3JlYWNoGAsgASgEEhMKBmhhbmRsZRgMIAEoCUgAiAEBEh0KEG1heF9yZWNvcmRfYnl0ZXMYDSABKA1IAYgBARIYCgttZW1vcnlfdXNlZBgOIAEoBEgCiAEBEhYKCWRpc2tfdXNlZBgPIAEoBEgDiAEBQgkKB19oYW5kbGVCEwoRX21heF9yZWNvcmRfYnl0ZXNCDgoMX21lbW9yeV91c2VkQgwKCl9kaXNrX3VzZWQiTwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSFQoIc2VnbWVudHMYAyABKA1IAIgBAUILCglfc2VnbWVudHMiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyJKChBTcGlsbE9wZW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMiPAoRU3BpbGxPcGVuUmVzcG9uc2USJwoFc3RvcmUYASABKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyIhChBTcGlsbEZpbmRSZXF1ZXN0Eg0KBXN0b3JlGAEgASgJIjwKEVNwaWxsRmluZFJlc3BvbnNlEicKBXN0b3JlGAEgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMibAoSU3BpbGxBcHBlbmRSZXF1ZXN0Eg4KBmhhbmRsZRgBIAEoCRIOCgZ3cml0ZXIYAiABKAQSDQoFZmlyc3QYAyABKAQSJwoHcmVjb3JkcxgEIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaCIlChNTcGlsbEFwcGVuZFJlc3BvbnNlEg4KBndyaXRlchgBIAEoBCJJChFTcGlsbEZldGNoUmVxdWVzdBIOCgZoYW5kbGUYASABKAkSDAoEZnJvbRgCIAEoBBIPCgJ0bxgDIAEoBEgAiAEBQgUKA190byJJChJTcGlsbEZldGNoUmVzcG9uc2USJwoHcmVjb3JkcxgBIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaBIKCgJ0bxgCIAEoBCIiChBTcGlsbEZyZWVSZXF1ZXN0Eg4KBmhhbmRsZRgBIAEoCSITChFTcGlsbEZyZWVSZXNwb25zZSI8ChFCYXRjaFJlYWRzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkEKEkJhdGNoUmVhZHNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaFdyaXRlc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaFdyaXRlc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoQ2xhaW1zUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoQ2xhaW1zUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiawoLQmF0Y2hlZENhbGwSDgoGbWV0aG9kGAEgASgJEg8KB3JlcXVlc3QYAiABKAwSEgoKdGltZW91dF9tcxgDIAEoDRITCgt0cmFjZXBhcmVudBgEIAEoCRISCgp0cmFjZXN0YXRlGAUgASgJIn8KDUJhdGNoZWRSZXN1bHQSDQoFaW5kZXgYASABKA0SEgoIcmVzcG9uc2UYAiABKAxIABIqCgVlcnJvchgDIAEoCzIZLmhlZGdlcm93LnYxLkJhdGNoZWRFcnJvckgAEhQKCnNlbmRfYWxvbmUYBCABKAhIAEIJCgdvdXRjb21lIlkKDEJhdGNoZWRFcnJvchIOCgZzdGF0dXMYASABKA0SDwoHbWVzc2FnZRgCIAEoCRIoCgZkZXRhaWwYAyABKAsyGC5oZWRnZXJvdy52MS5FcnJvckRldGFpbCKGAQoNQXR0YWNoUmVxdWVzdBIPCgdwcm9jZXNzGAEgASgJEjIKDnN0YXRlX2hhbmRsZXJzGAIgASgLMhouaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVycxIcCg9hbGxvd3NfdW5zZXJ2ZWQYAyABKAhIAIgBAUISChBfYWxsb3dzX3Vuc2VydmVkIjwKDVN0YXRlSGFuZGxlcnMSKwoIaGFuZGxlcnMYASADKAsyGS5oZWRnZXJvdy52MS5TdGF0ZUhhbmRsZXIirwEKDFN0YXRlSGFuZGxlchIOCgZwcmVmaXgYASABKAkSFQoNaGFuZGxlc19hbGFybRgCIAEoCBIYChBhbGFybV90aW1lb3V0X21zGAMgASgNEhQKB3ZlcnNpb24YBCABKA1IAIgBARIiChVtYXhfY29uY3VycmVudF9hbGFybXMYBSABKA1IAYgBAUIKCghfdmVyc2lvbkIYChZfbWF4X2NvbmN1cnJlbnRfYWxhcm1zItsCCg5BdHRhY2hSZXNwb25zZRISCgphdHRhY2htZW50GAEgASgJEgwKBG5vZGUYAiABKAkSDAoEbmFtZRgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhITCgtsZWFkZXJfbG9jaxgFIAEoCRIOCgZzaGFyZHMYBiABKA0SGQoRc2hhcmRfbG9ja19wcmVmaXgYByABKAkSGQoRbWF4X21lc3NhZ2VfYnl0ZXMYCCABKA0SFwoKcnVuc19zdGVwcxgJIAEoCEgAiAEBEiIKFWNoZWNrc19zdGF0ZV92ZXJzaW9ucxgKIAEoCEgBiAEBEhsKDnJlbGF5c19zdHJlYW1zGAsgASgISAKIAQFCDQoLX3J1bnNfc3RlcHNCGAoWX2NoZWNrc19zdGF0ZV92ZXJzaW9uc0IRCg9fcmVsYXlzX3N0cmVhbXMi0AEKFlJlbmV3QXR0YWNobWVudFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghzZXF1ZW5jZRgCIAEoBBIPCgdhcHBsaWVkGAMgASgEEiMKBmluX3VzZRgEIAEoCzITLmhlZGdlcm93LnYxLkdyYW50cxIoCgVyb2xlcxgFIAEoCzIZLmhlZGdlcm93LnYxLlByb2Nlc3NSb2xlcxIwCg10YXNrX2ZhaWx1cmVzGAYgASgLMhkuaGVkZ2Vyb3cudjEuVGFza0ZhaWx1cmVzIlkKDFRhc2tGYWlsdXJlcxIOCgZsZWFkZXIYASABKAQSDQoFb3duZXIYAiABKAQSDAoEbG9jaxgDIAEoBBIcChRsZWFkZXJfa2VlcHNfZmFpbGluZxgEIAEoCCKCAgoXUmVuZXdBdHRhY2htZW50UmVzcG9uc2USIQoEaGVsZBgBIAEoCzITLmhlZGdlcm93LnYxLkdyYW50cxIvCgxsZWFkZXJfbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLwoMc2hhcmRzX2xlYXNlGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KC3JlbmV3X2FmdGVyGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg4KBmxlYWRlchgFIAEoCRIVCgh1bnNlcnZlZBgGIAEoCUgAiAEBQgsKCV91bnNlcnZlZCKOAQoGR3JhbnRzEhQKDGxlYWRlcl90b2tlbhgBIAEoCRI6CgxzaGFyZF90b2tlbnMYAiADKAsyJC5oZWRnZXJvdy52MS5HcmFudHMuU2hhcmRUb2tlbnNFbnRyeRoyChBTaGFyZFRva2Vuc0VudHJ5EgsKA2tleRgBIAEoDRINCgV2YWx1ZRgCIAEoCToCOAEilwIKDFByb2Nlc3NSb2xlcxINCgVsZWFkcxgBIAEoCBIMCgRvd25zGAIgASgIEhQKDGhhbmRsZXNfc2VuZBgDIAEoCBIZChFoYW5kbGVzX2Jyb2FkY2FzdBgEIAEoCBITCgtoYW5kbGVzX2tleRgFIAEoCBIcCg9oYXNfbGVhZGVyX3Rhc2sYBiABKAhIAIgBARIbCg5oYW5kbGVzX3N0cmVhbRgHIAEoCEgBiAEBEiUKGGhhbmRsZXNfc3RyZWFtX2Jyb2FkY2FzdBgIIAEoCEgCiAEBQhIKEF9oYXNfbGVhZGVyX3Rhc2tCEQoPX2hhbmRsZXNfc3RyZWFtQhsKGV9oYW5kbGVzX3N0cmVhbV9icm9hZGNhc3QiUAoWV2F0Y2hBdHRhY2htZW50UmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEIqIBChdXYXRjaEF0dGFjaG1lbnRSZXNwb25zZRIpCgpkZWxpdmVyaWVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuRGVsaXZlcnkSEAoIY2FuY2VsZWQYAiADKAQSKgoHbWVtYmVycxgDIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIRCglyZW5ld19ub3cYBCABKAgSCwoDZ2FwGAUgASgIIskCCghEZWxpdmVyeRIOCgZudW1iZXIYASABKAQSJwoEa2luZBgCIAEoDjIZLmhlZGdlcm93LnYxLkRlbGl2ZXJ5S2luZBIMCgRkYXRhGAMgASgMEgoKAmlkGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDAoEZnJvbRgGIAEoCRISCgp0aW1lb3V0X21zGAcgASgNEg0KBXRva2VuGAggASgJEgsKA2tleRgJIAEoCRINCgVzaGFyZBgKIAEoDRIPCgdjYWxsZXJzGAsgASgJEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkSJAoEc3RlcBgOIAEoCzIWLmhlZGdlcm93LnYxLlN0ZXBJbnB1dBIsCgZzdHJlYW0YDyABKAsyHC5oZWRnZXJvdy52MS5EZWxpdmVyZWRTdHJlYW0ioQEKD0RlbGl2ZXJlZFN0cmVhbRIKCgJpZBgBIAEoCRI8CghtZXRhZGF0YRgCIAMoCzIqLmhlZGdlcm93LnYxLkRlbGl2ZXJlZFN0cmVhbS5NZXRhZGF0YUVudHJ5EhMKC2JhdGNoX2J5dGVzGAMgASgNGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKdAQoJU3RlcElucHV0Eg4KBnByZWZpeBgBIAEoCRISCgVzdGF0ZRgCIAEoCUgAiAEBEhAKCGlzX2FsYXJtGAMgASgIEi4KCmFsYXJtX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKB3RpbWVfbXMYBSABKAFIAYgBAUIICgZfc3RhdGVCCgoIX3RpbWVfbXMipAEKClN0ZXBDaGFuZ2USEgoFc3RhdGUYASABKAlIAIgBARIYCgthbGFybV9pbl9tcxgCIAEoAUgBiAEBEhQKDGNhbmNlbF9hbGFybRgDIAEoCBIOCgZkZWxldGUYBCABKAgSGAoLYWxhcm1fYXRfbXMYBSABKAFIAogBAUIICgZfc3RhdGVCDgoMX2FsYXJtX2luX21zQg4KDF9hbGFybV9hdF9tcyInCglSZWplY3Rpb24SDAoEY29kZRgBIAEoCRIMCgR0ZXh0GAIgASgJIlsKF0ZpbmlzaERlbGl2ZXJpZXNSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSLAoHcmVzdWx0cxgCIAMoCzIbLmhlZGdlcm93LnYxLkRlbGl2ZXJ5UmVzdWx0IrUBCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAEikKCXJlamVjdGlvbhgFIAEoCzIWLmhlZGdlcm93LnYxLlJlamVjdGlvbhInCgZjaGFuZ2UYBiABKAsyFy5oZWRnZXJvdy52MS5TdGVwQ2hhbmdlQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLmAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAkSKQoJcmVqZWN0aW9uGAkgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uQgoKCF9jdXJyZW50IicKC0xvc3RSZWNvcmRzEgwKBGZyb20YASABKAQSCgoCdG8YAiABKAQqcAoKQWxhcm1QaGFzZRIbChdBTEFSTV9QSEFTRV9VTlNQRUNJRklFRBAAEhcKE0FMQVJNX1BIQVNFX1BFTkRJTkcQARIUChBBTEFSTV9QSEFTRV9MQVRFEAISFgoSQUxBUk1fUEhBU0VfRkFJTEVEEAMqeQoMRGVsaXZlcnlLaW5kEh0KGURFTElWRVJZX0tJTkRfVU5TUEVDSUZJRUQQABIWChJERUxJVkVSWV9LSU5EX1NFTkQQARIbChdERUxJVkVSWV9LSU5EX0JST0FEQ0FTVBACEhUKEURFTElWRVJZX0tJTkRfS0VZEAMy2ywKD0hlZGdlcm93U2VydmljZRJBCgZTdGF0dXMSGi5oZWRnZXJvdy52MS5TdGF0dXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU3RhdHVzUmVzcG9uc2USOAoDUHV0EhcuaGVkZ2Vyb3cudjEuUHV0UmVxdWVzdBoYLmhlZGdlcm93LnYxLlB1dFJlc3BvbnNlEkcKCFRyYW5zYWN0EhwuaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXNwb25zZRJBCgZEZWxldGUSGi5oZWRnZXJvdy52MS5EZWxldGVSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGVsZXRlUmVzcG9uc2USPgoFUHVyZ2USGS5oZWRnZXJvdy52MS5QdXJnZVJlcXVlc3QaGi5oZWRnZXJvdy52MS5QdXJnZVJlc3BvbnNlEjgKA0dldBIXLmhlZGdlcm93LnYxLkdldFJlcXVlc3QaGC5oZWRnZXJvdy52MS5HZXRSZXNwb25zZRI7CgRLZXlzEhguaGVkZ2Vyb3cudjEuS2V5c1JlcXVlc3QaGS5oZWRnZXJvdy52MS5LZXlzUmVzcG9uc2USOwoETGlzdBIYLmhlZGdlcm93LnYxLkxpc3RSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlzdFJlc3BvbnNlEjsKBFNlbmQSGC5oZWRnZXJvdy52MS5TZW5kUmVxdWVzdBoZLmhlZGdlcm93LnYxLlNlbmRSZXNwb25zZRI+CgVPd25lchIZLmhlZGdlcm93LnYxLk93bmVyUmVxdWVzdBoaLmhlZGdlcm93LnYxLk93bmVyUmVzcG9uc2USUAoLU2VuZFRvT3duZXISHy5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlcXVlc3QaIC5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJNCgpPcGVuU3RyZWFtEh4uaGVkZ2Vyb3cudjEuT3BlblN0cmVhbVJlcXVlc3QaHy5oZWRnZXJvdy52MS5PcGVuU3RyZWFtUmVzcG9uc2USUAoLV3JpdGVTdHJlYW0SHy5oZWRnZXJvdy52MS5Xcml0ZVN0cmVhbVJlcXVlc3QaIC5oZWRnZXJvdy52MS5Xcml0ZVN0cmVhbVJlc3BvbnNlEk0KClJlYWRTdHJlYW0SHi5oZWRnZXJvdy52MS5SZWFkU3RyZWFtUmVxdWVzdBofLmhlZGdlcm93LnYxLlJlYWRTdHJlYW1SZXNwb25zZRJTCgxBd2FpdFN0cmVhbXMSIC5oZWRnZXJvdy52MS5Bd2FpdFN0cmVhbXNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRTdHJlYW1zUmVzcG9uc2USUAoLQ2xvc2VTdHJlYW0SHy5oZWRnZXJvdy52MS5DbG9zZVN0cmVhbVJlcXVlc3QaIC5oZWRnZXJvdy52MS5DbG9zZVN0cmVhbVJlc3BvbnNlElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkQKB1B1Ymxpc2gSGy5oZWRnZXJvdy52MS5QdWJsaXNoUmVxdWVzdBocLmhlZGdlcm93LnYxLlB1Ymxpc2hSZXNwb25zZRJMCglTdWJzY3JpYmUSHS5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3Vic2NyaWJlUmVzcG9uc2UwARJMCglXYXRjaEZlZWQSHS5oZWRnZXJvdy52MS5XYXRjaEZlZWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuV2F0Y2hGZWVkUmVzcG9uc2UwARJNCgpDaGFuZ2VGZWVkEh4uaGVkZ2Vyb3cudjEuQ2hhbmdlRmVlZFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DaGFuZ2VGZWVkUmVzcG9uc2USSQoISG9sZExvY2sSHC5oZWRnZXJvdy52MS5Ib2xkTG9ja1JlcXVlc3QaHS5oZWRnZXJvdy52MS5Ib2xkTG9ja1Jlc3BvbnNlMAESWAoNSG9sZFNlbWFwaG9yZRIhLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlc3BvbnNlMAESRwoIS2VlcEhvbGQSHC5oZWRnZXJvdy52MS5LZWVwSG9sZFJlcXVlc3QaHS5oZWRnZXJvdy52MS5LZWVwSG9sZFJlc3BvbnNlElAKC0FjcXVpcmVMb2NrEh8uaGVkZ2Vyb3cudjEuQWNxdWlyZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQWNxdWlyZUxvY2tSZXNwb25zZRJQCgtSZWxlYXNlTG9jaxIfLmhlZGdlcm93LnYxLlJlbGVhc2VMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLlJlbGVhc2VMb2NrUmVzcG9uc2USXwoQQWNxdWlyZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEl8KEFJlbGVhc2VTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRJNCgpDYW5jZWxXYWl0Eh4uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVzcG9uc2USQQoGQ2xhaW1zEhouaGVkZ2Vyb3cudjEuQ2xhaW1zUmVxdWVzdBobLmhlZGdlcm93LnYxLkNsYWltc1Jlc3BvbnNlEk0KClJldm9rZUxvY2sSHi5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVxdWVzdBofLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXNwb25zZRJTCgxSZXZva2VQZXJtaXQSIC5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2USRwoIU3RlcERvd24SHC5oZWRnZXJvdy52MS5TdGVwRG93blJlcXVlc3QaHS5oZWRnZXJvdy52MS5TdGVwRG93blJlc3BvbnNlEkEKBlNoYXJkcxIaLmhlZGdlcm93LnYxLlNoYXJkc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TaGFyZHNSZXNwb25zZRJWCg1TdGF0ZVByZWZpeGVzEiEuaGVkZ2Vyb3cudjEuU3RhdGVQcmVmaXhlc1JlcXVlc3QaIi5oZWRnZXJvdy52MS5TdGF0ZVByZWZpeGVzUmVzcG9uc2USWQoOQWRkU3RhdGVQcmVmaXgSIi5oZWRnZXJvdy52MS5BZGRTdGF0ZVByZWZpeFJlcXVlc3QaIy5oZWRnZXJvdy52MS5BZGRTdGF0ZVByZWZpeFJlc3BvbnNlEmIKEVJlbW92ZVN0YXRlUHJlZml4EiUuaGVkZ2Vyb3cudjEuUmVtb3ZlU3RhdGVQcmVmaXhSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuUmVtb3ZlU3RhdGVQcmVmaXhSZXNwb25zZRJQCgtBbGFybUNvdW50cxIfLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVxdWVzdBogLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVzcG9uc2USQQoGQWxhcm1zEhouaGVkZ2Vyb3cudjEuQWxhcm1zUmVxdWVzdBobLmhlZGdlcm93LnYxLkFsYXJtc1Jlc3BvbnNlElAKC1JldHJ5QWxhcm1zEh8uaGVkZ2Vyb3cudjEuUmV0cnlBbGFybXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmV0cnlBbGFybXNSZXNwb25zZRJKCglTY2hlZHVsZXMSHS5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVzcG9uc2USUwoMU2NoZWR1bGVSdW5zEiAuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVxdWVzdBohLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1Jlc3BvbnNlElAKC1J1blNjaGVkdWxlEh8uaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXNwb25zZRJWCg1QYXVzZVNjaGVkdWxlEiEuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5QYXVzZVNjaGVkdWxlUmVzcG9uc2USWQoOUmVzdW1lU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5SZXN1bWVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5SZXN1bWVTY2hlZHVsZVJlc3BvbnNlElkKDkRlbGV0ZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXNwb25zZRJNCgpBY3F1aXJlUnVuEh4uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlcXVlc3QaHy5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVzcG9uc2USRwoIUmVuZXdSdW4SHC5oZWRnZXJvdy52MS5SZW5ld1J1blJlcXVlc3QaHS5oZWRnZXJvdy52MS5SZW5ld1J1blJlc3BvbnNlEkoKCUZpbmlzaFJ1bhIdLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXNwb25zZRJPCgpTcGlsbFdyaXRlEh4uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVzcG9uc2UoARJMCglTcGlsbFJlYWQSHS5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVzcG9uc2UwARJNCgpTcGlsbENsb3NlEh4uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVzcG9uc2USTQoKU3BpbGxTdGF0cxIeLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1Jlc3BvbnNlEkoKCVNwaWxsT3BlbhIdLmhlZGdlcm93LnYxLlNwaWxsT3BlblJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbE9wZW5SZXNwb25zZRJKCglTcGlsbEZpbmQSHS5oZWRnZXJvdy52MS5TcGlsbEZpbmRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxGaW5kUmVzcG9uc2USUAoLU3BpbGxBcHBlbmQSHy5oZWRnZXJvdy52MS5TcGlsbEFwcGVuZFJlcXVlc3QaIC5oZWRnZXJvdy52MS5TcGlsbEFwcGVuZFJlc3BvbnNlEk0KClNwaWxsRmV0Y2gSHi5oZWRnZXJvdy52MS5TcGlsbEZldGNoUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsRmV0Y2hSZXNwb25zZRJKCglTcGlsbEZyZWUSHS5oZWRnZXJvdy52MS5TcGlsbEZyZWVSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxGcmVlUmVzcG9uc2USTwoKQmF0Y2hSZWFkcxIeLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1Jlc3BvbnNlMAESUgoLQmF0Y2hXcml0ZXMSHy5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1Jlc3BvbnNlMAESUgoLQmF0Y2hDbGFpbXMSHy5oZWRnZXJvdy52MS5CYXRjaENsYWltc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaENsYWltc1Jlc3BvbnNlMAESQQoGQXR0YWNoEhouaGVkZ2Vyb3cudjEuQXR0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkF0dGFjaFJlc3BvbnNlElwKD1JlbmV3QXR0YWNobWVudBIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXNwb25zZRJeCg9XYXRjaEF0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVzcG9uc2UwARJfChBGaW5pc2hEZWxpdmVyaWVzEiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2USQQoGRGV0YWNoEhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkRldGFjaFJlc3BvbnNlElYKDUxvb2tVcFNoYXJkZXISIS5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXNwb25zZWIGcHJvdG8z", [import_wkt3.file_google_protobuf_duration, import_wkt3.file_google_protobuf_timestamp]);
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ import_codegenv2.fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzItUDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBEi0KDGhhbmRsZXJfZ2FwcxgNIAMoCzIXLmhlZGdlcm93LnYxLkhhbmRsZXJHYXASEgoFc2NvcGUYDiABKAlIAogBAUIKCghfcHJvYmxlbUIJCgdfYXR0YWNoQggKBl9zY29wZSJHCgpIYW5kbGVyR2FwEgwKBHJvbGUYASABKAkSDQoFY2F1c2UYAiABKAkSDwoHcHJvYmxlbRgDIAEoCRILCgNmaXgYBCABKAkiVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASLMAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUSFQoNdG9rZW5fcHJvYmxlbRgJIAEoCRIOCgZzY29wZXMYCiABKA0aLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIowBChZTZW5kVG9Pd25lck9uY2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIMCgRkYXRhGAIgASgMEhQKB2NhbGxlcnMYAyABKAlIAIgBARIKCgJpZBgEIAEoCRIpCgZpZF90dGwYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CCgoIX2NhbGxlcnMiJwoXU2VuZFRvT3duZXJPbmNlUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJJChBCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCSJ1ChFCcm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABIPCgVlcnJvchgDIAEoCUgAEhcKCmVycm9yX2NvZGUYBCABKAlIAYgBAUIJCgdvdXRjb21lQg0KC19lcnJvcl9jb2RlImAKFVN0cmVhbVRvTGVhZGVyUmVxdWVzdBIOCgRkYXRhGAEgASgMSAASLwoEb3BlbhgCIAEoCzIfLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3BlbkgAQgYKBHBhcnQihgEKElN0cmVhbVRvTGVhZGVyT3BlbhI/CghtZXRhZGF0YRgBIAMoCzItLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3Blbi5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASImChZTdHJlYW1Ub0xlYWRlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiYgoWU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBIOCgRkYXRhGAEgASgMSAASMAoEb3BlbhgCIAEoCzIgLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW5IAEIGCgRwYXJ0IrEBChNTdHJlYW1Ccm9hZGNhc3RPcGVuEkAKCG1ldGFkYXRhGAEgAygLMi4uaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3Blbi5NZXRhZGF0YUVudHJ5EhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInEKF1N0cmVhbUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEi0KB2ZhaWx1cmUYAyABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlSABCCQoHb3V0Y29tZSIuCg1TdHJlYW1GYWlsdXJlEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSIsCglCeXRlQmF0Y2gSDgoGdmFsdWVzGAEgASgMEg8KB29mZnNldHMYAiABKAwisQEKEU9wZW5TdHJlYW1SZXF1ZXN0Ej4KCG1ldGFkYXRhGAEgAygLMiwuaGVkZ2Vyb3cudjEuT3BlblN0cmVhbVJlcXVlc3QuTWV0YWRhdGFFbnRyeRIrCgdtZW1iZXJzGAIgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtTWVtYmVycxovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiOAoNU3RyZWFtTWVtYmVycxIRCglza2lwX3NlbGYYASABKAgSFAoMb25seV9zZW5kX3RvGAIgAygJIlQKEk9wZW5TdHJlYW1SZXNwb25zZRIOCgZzdHJlYW0YASABKAkSGQoRbWF4X21lc3NhZ2VfYnl0ZXMYAiABKA0SEwoLYmF0Y2hfYnl0ZXMYAyABKA0ijQEKEldyaXRlU3RyZWFtUmVxdWVzdBIOCgZzdHJlYW0YASABKAkSEAoIc2VxdWVuY2UYAiABKAQSKAoIbWVzc2FnZXMYAyABKAsyFi5oZWRnZXJvdy52MS5CeXRlQmF0Y2gSCwoDZW5kGAQgASgIEhMKBm9mZmVycxgFIAEoCEgAiAEBQgkKB19vZmZlcnMiWgoTV3JpdGVTdHJlYW1SZXNwb25zZRIQCghhY2NlcHRlZBgBIAEoCBIOCgZjbG9zZWQYAiABKAgSDAoEZnVsbBgDIAEoCBITCgtiYXRjaF9ieXRlcxgEIAEoDSKHAQoRUmVhZFN0cmVhbVJlcXVlc3QSDgoGc3RyZWFtGAEgASgJEhAKCHNlcXVlbmNlGAIgASgEEhUKCHJlY2VpdmVkGAMgASgESACIAQESGgoNb2ZmZXJlZF9ieXRlcxgEIAEoDUgBiAEBQgsKCV9yZWNlaXZlZEIQCg5fb2ZmZXJlZF9ieXRlcyKpAQoSUmVhZFN0cmVhbVJlc3BvbnNlEiYKBXBhcnRzGAEgAygLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtUGFydBILCgNlbmQYAiABKAgSKwoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSDAoEaWRsZRgEIAEoCBIVCg13YW50c19yZWNlaXB0GAUgASgIEgwKBGZ1bGwYBiABKAgiJgoTQXdhaXRTdHJlYW1zUmVxdWVzdBIPCgdzdHJlYW1zGAEgAygJIiUKFEF3YWl0U3RyZWFtc1Jlc3BvbnNlEg0KBXJlYWR5GAEgAygJInEKClN0cmVhbVBhcnQSDAoEbm9kZRgBIAEoCRIoCghtZXNzYWdlcxgCIAEoCzIWLmhlZGdlcm93LnYxLkJ5dGVCYXRjaBIrCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZSIkChJDbG9zZVN0cmVhbVJlcXVlc3QSDgoGc3RyZWFtGAEgASgJIhUKE0Nsb3NlU3RyZWFtUmVzcG9uc2UiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJiCg5QdWJsaXNoUmVxdWVzdBIrCghtZXNzYWdlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlRvcGljTWVzc2FnZRIRCglwdWJsaXNoZXIYAiABKAkSEAoIc2VxdWVuY2UYAyABKAQiKwoMVG9waWNNZXNzYWdlEg0KBXRvcGljGAEgASgJEgwKBGRhdGEYAiABKAwiEQoPUHVibGlzaFJlc3BvbnNlIjUKEFN1YnNjcmliZVJlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKaGVhcnRiZWF0cxgCIAEoCCIuChFTdWJzY3JpYmVSZXNwb25zZRILCgNnYXAYASABKAgSDAoEZGF0YRgCIAMoDCI2ChBXYXRjaEZlZWRSZXF1ZXN0EiIKA2FkZBgBIAMoCzIVLmhlZGdlcm93LnYxLkZlZWRJdGVtIqkCChFXYXRjaEZlZWRSZXNwb25zZRILCgNpZHMYASADKA0SDgoEZmVlZBgCIAEoCUgAEi4KBm9wZW5lZBgDIAEoCzIcLmhlZGdlcm93LnYxLkZlZWRJdGVtc09wZW5lZEgAEiwKA2xvZxgEIAEoCzIdLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2VIABIyCgZwcmVmaXgYBSABKAsyIC5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlc3BvbnNlSAASLwoFdG9waWMYBiABKAsyHi5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXNwb25zZUgAEisKB2ZhaWx1cmUYByABKAsyGC5oZWRnZXJvdy52MS5GZWVkRmFpbHVyZUgAQgcKBWV2ZW50IhEKD0ZlZWRJdGVtc09wZW5lZCJICgtGZWVkRmFpbHVyZRIPCgdtZXNzYWdlGAEgASgJEigKBmRldGFpbBgCIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIrEBCghGZWVkSXRlbRIKCgJpZBgBIAEoDRIrCgNsb2cYAiABKAsyHC5oZWRnZXJvdy52MS5XYXRjaExvZ1JlcXVlc3RIABIxCgZwcmVmaXgYAyABKAsyHy5oZWRnZXJvdy52MS5XYXRjaFByZWZpeFJlcXVlc3RIABIuCgV0b3BpYxgEIAEoCzIdLmhlZGdlcm93LnYxLlN1YnNjcmliZVJlcXVlc3RIAEIJCgdyZXF1ZXN0IlUKEUNoYW5nZUZlZWRSZXF1ZXN0EgwKBGZlZWQYASABKAkSIgoDYWRkGAIgAygLMhUuaGVkZ2Vyb3cudjEuRmVlZEl0ZW0SDgoGcmVtb3ZlGAMgAygNIhQKEkNoYW5nZUZlZWRSZXNwb25zZSKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhYKFFN0YXRlUHJlZml4ZXNSZXF1ZXN0IikKFVN0YXRlUHJlZml4ZXNSZXNwb25zZRIQCghwcmVmaXhlcxgBIAMoCSI9ChVBZGRTdGF0ZVByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEhQKDHRyaW1faGlzdG9yeRgCIAEoCCInChZBZGRTdGF0ZVByZWZpeFJlc3BvbnNlEg0KBWFkZGVkGAEgASgIIioKGFJlbW92ZVN0YXRlUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkiGwoZUmVtb3ZlU3RhdGVQcmVmaXhSZXNwb25zZSIUChJBbGFybUNvdW50c1JlcXVlc3QiUwoTQWxhcm1Db3VudHNSZXNwb25zZRIrCghwcmVmaXhlcxgBIAMoCzIZLmhlZGdlcm93LnYxLlByZWZpeEFsYXJtcxIPCgdwYXJ0aWFsGAIgASgIIqMBCgxQcmVmaXhBbGFybXMSDgoGcHJlZml4GAEgASgJEg8KB3BlbmRpbmcYAiABKA0SDAoEbGF0ZRgDIAEoDRIOCgZmYWlsZWQYBCABKA0SMAoLbGF0ZV9jYXVzZXMYBSADKAsyGy5oZWRnZXJvdy52MS5MYXRlQWxhcm1DYXVzZRIVCghyZXRyeWluZxgGIAEoDUgAiAEBQgsKCV9yZXRyeWluZyJJCg5MYXRlQWxhcm1DYXVzZRIMCgR0ZXh0GAEgASgJEg0KBWNvdW50GAIgASgNEgsKA2tleRgDIAEoCRINCgVlcnJvchgEIAEoCSKKAQoNQWxhcm1zUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSJwoGcGhhc2VzGAIgAygOMhcuaGVkZ2Vyb3cudjEuQWxhcm1QaGFzZRINCgVhZnRlchgDIAEoCRINCgVsaW1pdBgEIAEoDRIVCghyZXRyeWluZxgFIAEoCEgAiAEBQgsKCV9yZXRyeWluZyJICg5BbGFybXNSZXNwb25zZRIoCgZhbGFybXMYASADKAsyGC5oZWRnZXJvdy52MS5BbGFybVN0YXR1cxIMCgRuZXh0GAIgASgJIs0BCgtBbGFybVN0YXR1cxILCgNrZXkYASABKAkSJgoFcGhhc2UYAiABKA4yFy5oZWRnZXJvdy52MS5BbGFybVBoYXNlEigKBHRpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCGF0dGVtcHRzGAQgASgNEg0KBWVycm9yGAUgASgJEhEKBG5hbWUYBiABKAlIAIgBARIVCghyZXRyeWluZxgHIAEoCEgBiAEBQgcKBV9uYW1lQgsKCV9yZXRyeWluZyIzChJSZXRyeUFsYXJtc1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWFmdGVyGAIgASgJIjQKE1JldHJ5QWxhcm1zUmVzcG9uc2USDwoHcmV0cmllZBgBIAEoDRIMCgRuZXh0GAIgASgJIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMimgIKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAkSMgoJcGF1c2VkX2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEgAiAEBQgwKCl9wYXVzZWRfYXQi2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIkChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkYKFVBhdXNlU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkcKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCL3AwoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBBITCgZoYW5kbGUYDCABKAlIAIgBARIdChBtYXhfcmVjb3JkX2J5dGVzGA0gASgNSAGIAQESGAoLbWVtb3J5X3VzZWQYDiABKARIAogBARIWCglkaXNrX3VzZWQYDyABKARIA4gBAUIJCgdfaGFuZGxlQhMKEV9tYXhfcmVjb3JkX2J5dGVzQg4KDF9tZW1vcnlfdXNlZEIMCgpfZGlza191c2VkIk8KCVNwaWxsVGllchIPCgdyZWNvcmRzGAEgASgEEg0KBWJ5dGVzGAIgASgEEhUKCHNlZ21lbnRzGAMgASgNSACIAQFCCwoJX3NlZ21lbnRzIi4KEFNwaWxsUmVhZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgRmcm9tGAIgASgEIjMKEVNwaWxsUmVhZFJlc3BvbnNlEg0KBWZpcnN0GAEgASgEEg8KB3JlY29yZHMYAiADKAwiIQoRU3BpbGxDbG9zZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIUChJTcGlsbENsb3NlUmVzcG9uc2UiIQoRU3BpbGxTdGF0c1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI+ChJTcGlsbFN0YXRzUmVzcG9uc2USKAoGc3RvcmVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMiSgoQU3BpbGxPcGVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzIjwKEVNwaWxsT3BlblJlc3BvbnNlEicKBXN0b3JlGAEgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMiIQoQU3BpbGxGaW5kUmVxdWVzdBINCgVzdG9yZRgBIAEoCSI8ChFTcGlsbEZpbmRSZXNwb25zZRInCgVzdG9yZRgBIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzImwKElNwaWxsQXBwZW5kUmVxdWVzdBIOCgZoYW5kbGUYASABKAkSDgoGd3JpdGVyGAIgASgEEg0KBWZpcnN0GAMgASgEEicKB3JlY29yZHMYBCABKAsyFi5oZWRnZXJvdy52MS5CeXRlQmF0Y2giJQoTU3BpbGxBcHBlbmRSZXNwb25zZRIOCgZ3cml0ZXIYASABKAQiSQoRU3BpbGxGZXRjaFJlcXVlc3QSDgoGaGFuZGxlGAEgASgJEgwKBGZyb20YAiABKAQSDwoCdG8YAyABKARIAIgBAUIFCgNfdG8iSQoSU3BpbGxGZXRjaFJlc3BvbnNlEicKB3JlY29yZHMYASABKAsyFi5oZWRnZXJvdy52MS5CeXRlQmF0Y2gSCgoCdG8YAiABKAQiIgoQU3BpbGxGcmVlUmVxdWVzdBIOCgZoYW5kbGUYASABKAkiEwoRU3BpbGxGcmVlUmVzcG9uc2UiPAoRQmF0Y2hSZWFkc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJBChJCYXRjaFJlYWRzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hXcml0ZXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hXcml0ZXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaENsYWltc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaENsYWltc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0ImsKC0JhdGNoZWRDYWxsEg4KBm1ldGhvZBgBIAEoCRIPCgdyZXF1ZXN0GAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEwoLdHJhY2VwYXJlbnQYBCABKAkSEgoKdHJhY2VzdGF0ZRgFIAEoCSJ/Cg1CYXRjaGVkUmVzdWx0Eg0KBWluZGV4GAEgASgNEhIKCHJlc3BvbnNlGAIgASgMSAASKgoFZXJyb3IYAyABKAsyGS5oZWRnZXJvdy52MS5CYXRjaGVkRXJyb3JIABIUCgpzZW5kX2Fsb25lGAQgASgISABCCQoHb3V0Y29tZSJZCgxCYXRjaGVkRXJyb3ISDgoGc3RhdHVzGAEgASgNEg8KB21lc3NhZ2UYAiABKAkSKAoGZGV0YWlsGAMgASgLMhguaGVkZ2Vyb3cudjEuRXJyb3JEZXRhaWwihgEKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCRIyCg5zdGF0ZV9oYW5kbGVycxgCIAEoCzIaLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlcnMSHAoPYWxsb3dzX3Vuc2VydmVkGAMgASgISACIAQFCEgoQX2FsbG93c191bnNlcnZlZCI8Cg1TdGF0ZUhhbmRsZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyIuYBCgxTdGF0ZUhhbmRsZXISDgoGcHJlZml4GAEgASgJEhUKDWhhbmRsZXNfYWxhcm0YAiABKAgSGAoQYWxhcm1fdGltZW91dF9tcxgDIAEoDRIUCgd2ZXJzaW9uGAQgASgNSACIAQESIgoVbWF4X2NvbmN1cnJlbnRfYWxhcm1zGAUgASgNSAGIAQESNQoMbmFtZWRfYWxhcm1zGAYgASgLMh8uaGVkZ2Vyb3cudjEuTmFtZWRBbGFybUhhbmRsZXJzQgoKCF92ZXJzaW9uQhgKFl9tYXhfY29uY3VycmVudF9hbGFybXMiRgoSTmFtZWRBbGFybUhhbmRsZXJzEjAKCGhhbmRsZXJzGAEgAygLMh4uaGVkZ2Vyb3cudjEuTmFtZWRBbGFybUhhbmRsZXIi0QEKEU5hbWVkQWxhcm1IYW5kbGVyEgwKBG5hbWUYASABKAkSFQoIYXR0ZW1wdHMYAiABKA1IAIgBARIbCg5maXJzdF9wYXVzZV9tcxgDIAEoDUgBiAEBEh0KEGxvbmdlc3RfcGF1c2VfbXMYBCABKA1IAogBARIXCgp0aW1lb3V0X21zGAUgASgNSAOIAQFCCwoJX2F0dGVtcHRzQhEKD19maXJzdF9wYXVzZV9tc0ITChFfbG9uZ2VzdF9wYXVzZV9tc0INCgtfdGltZW91dF9tcyKRAwoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNEhcKCnJ1bnNfc3RlcHMYCSABKAhIAIgBARIiChVjaGVja3Nfc3RhdGVfdmVyc2lvbnMYCiABKAhIAYgBARIbCg5yZWxheXNfc3RyZWFtcxgLIAEoCEgCiAEBEh4KEXJ1bnNfbmFtZWRfYWxhcm1zGAwgASgISAOIAQFCDQoLX3J1bnNfc3RlcHNCGAoWX2NoZWNrc19zdGF0ZV92ZXJzaW9uc0IRCg9fcmVsYXlzX3N0cmVhbXNCFAoSX3J1bnNfbmFtZWRfYWxhcm1zItABChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMSMAoNdGFza19mYWlsdXJlcxgGIAEoCzIZLmhlZGdlcm93LnYxLlRhc2tGYWlsdXJlcyJZCgxUYXNrRmFpbHVyZXMSDgoGbGVhZGVyGAEgASgEEg0KBW93bmVyGAIgASgEEgwKBGxvY2sYAyABKAQSHAoUbGVhZGVyX2tlZXBzX2ZhaWxpbmcYBCABKAgiggIKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkSFQoIdW5zZXJ2ZWQYBiABKAlIAIgBAUILCglfdW5zZXJ2ZWQijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIpcCCgxQcm9jZXNzUm9sZXMSDQoFbGVhZHMYASABKAgSDAoEb3ducxgCIAEoCBIUCgxoYW5kbGVzX3NlbmQYAyABKAgSGQoRaGFuZGxlc19icm9hZGNhc3QYBCABKAgSEwoLaGFuZGxlc19rZXkYBSABKAgSHAoPaGFzX2xlYWRlcl90YXNrGAYgASgISACIAQESGwoOaGFuZGxlc19zdHJlYW0YByABKAhIAYgBARIlChhoYW5kbGVzX3N0cmVhbV9icm9hZGNhc3QYCCABKAhIAogBAUISChBfaGFzX2xlYWRlcl90YXNrQhEKD19oYW5kbGVzX3N0cmVhbUIbChlfaGFuZGxlc19zdHJlYW1fYnJvYWRjYXN0IlAKFldhdGNoQXR0YWNobWVudFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghyZWNlaXZlZBgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBCKiAQoXV2F0Y2hBdHRhY2htZW50UmVzcG9uc2USKQoKZGVsaXZlcmllcxgBIAMoCzIVLmhlZGdlcm93LnYxLkRlbGl2ZXJ5EhAKCGNhbmNlbGVkGAIgAygEEioKB21lbWJlcnMYAyADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSEQoJcmVuZXdfbm93GAQgASgIEgsKA2dhcBgFIAEoCCLJAgoIRGVsaXZlcnkSDgoGbnVtYmVyGAEgASgEEicKBGtpbmQYAiABKA4yGS5oZWRnZXJvdy52MS5EZWxpdmVyeUtpbmQSDAoEZGF0YRgDIAEoDBIKCgJpZBgEIAEoCRIPCgdhdHRlbXB0GAUgASgNEgwKBGZyb20YBiABKAkSEgoKdGltZW91dF9tcxgHIAEoDRINCgV0b2tlbhgIIAEoCRILCgNrZXkYCSABKAkSDQoFc2hhcmQYCiABKA0SDwoHY2FsbGVycxgLIAEoCRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJEiQKBHN0ZXAYDiABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSLAoGc3RyZWFtGA8gASgLMhwuaGVkZ2Vyb3cudjEuRGVsaXZlcmVkU3RyZWFtIqEBCg9EZWxpdmVyZWRTdHJlYW0SCgoCaWQYASABKAkSPAoIbWV0YWRhdGEYAiADKAsyKi5oZWRnZXJvdy52MS5EZWxpdmVyZWRTdHJlYW0uTWV0YWRhdGFFbnRyeRITCgtiYXRjaF9ieXRlcxgDIAEoDRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi+QEKCVN0ZXBJbnB1dBIOCgZwcmVmaXgYASABKAkSEgoFc3RhdGUYAiABKAlIAIgBARIQCghpc19hbGFybRgDIAEoCBIuCgphbGFybV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgd0aW1lX21zGAUgASgBSAGIAQESFwoKYWxhcm1fbmFtZRgGIAEoCUgCiAEBEjIKDG5hbWVkX2FsYXJtcxgHIAEoCzIcLmhlZGdlcm93LnYxLk5hbWVkQWxhcm1UaW1lc0IICgZfc3RhdGVCCgoIX3RpbWVfbXNCDQoLX2FsYXJtX25hbWUiPQoPTmFtZWRBbGFybVRpbWVzEioKBXRpbWVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuTmFtZWRBbGFybVRpbWUiLQoOTmFtZWRBbGFybVRpbWUSDAoEbmFtZRgBIAEoCRINCgVhdF9tcxgCIAEoASLaAQoKU3RlcENoYW5nZRISCgVzdGF0ZRgBIAEoCUgAiAEBEhgKC2FsYXJtX2luX21zGAIgASgBSAGIAQESFAoMY2FuY2VsX2FsYXJtGAMgASgIEg4KBmRlbGV0ZRgEIAEoCBIYCgthbGFybV9hdF9tcxgFIAEoAUgCiAEBEjQKDG5hbWVkX2FsYXJtcxgGIAEoCzIeLmhlZGdlcm93LnYxLk5hbWVkQWxhcm1DaGFuZ2VzQggKBl9zdGF0ZUIOCgxfYWxhcm1faW5fbXNCDgoMX2FsYXJtX2F0X21zIkMKEU5hbWVkQWxhcm1DaGFuZ2VzEi4KB2NoYW5nZXMYASADKAsyHS5oZWRnZXJvdy52MS5OYW1lZEFsYXJtQ2hhbmdlIooBChBOYW1lZEFsYXJtQ2hhbmdlEgwKBG5hbWUYASABKAkSGAoLYWxhcm1faW5fbXMYAiABKAFIAIgBARIYCgthbGFybV9hdF9tcxgDIAEoAUgBiAEBEhQKDGNhbmNlbF9hbGFybRgEIAEoCEIOCgxfYWxhcm1faW5fbXNCDgoMX2FsYXJtX2F0X21zIicKCVJlamVjdGlvbhIMCgRjb2RlGAEgASgJEgwKBHRleHQYAiABKAkiWwoXRmluaXNoRGVsaXZlcmllc1JlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIsCgdyZXN1bHRzGAIgAygLMhsuaGVkZ2Vyb3cudjEuRGVsaXZlcnlSZXN1bHQitQEKDkRlbGl2ZXJ5UmVzdWx0Eg4KBm51bWJlchgBIAEoBBIPCgVyZXBseRgCIAEoDEgAEhEKB2ZhaWx1cmUYAyABKAlIABIRCgdyZWZ1c2VkGAQgASgISAASKQoJcmVqZWN0aW9uGAUgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uEicKBmNoYW5nZRgGIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBDaGFuZ2VCCAoGcmVzdWx0IhoKGEZpbmlzaERlbGl2ZXJpZXNSZXNwb25zZSI1Cg1EZXRhY2hSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIcmVjZWl2ZWQYAiABKAQiEAoORGV0YWNoUmVzcG9uc2UiRwoUTG9va1VwU2hhcmRlclJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgNEhMKC2Zvcl9yZWFkaW5nGAMgASgIIkMKFUxvb2tVcFNoYXJkZXJSZXNwb25zZRIqCgdtZW1iZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuTWVtYmVyU3RhdHVzIuYBCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRINCgV0b2tlbhgDIAEoBBIWCg5yZXRyeV9kZWxheV9tcxgEIAEoDRIQCghyZWxlYXNlZBgFIAEoCBIUCgdjdXJyZW50GAYgASgJSACIAQESJgoEbG9zdBgHIAEoCzIYLmhlZGdlcm93LnYxLkxvc3RSZWNvcmRzEgsKA2tleRgIIAEoCRIpCglyZWplY3Rpb24YCSABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBCpwCgpBbGFybVBoYXNlEhsKF0FMQVJNX1BIQVNFX1VOU1BFQ0lGSUVEEAASFwoTQUxBUk1fUEhBU0VfUEVORElORxABEhQKEEFMQVJNX1BIQVNFX0xBVEUQAhIWChJBTEFSTV9QSEFTRV9GQUlMRUQQAyp5CgxEZWxpdmVyeUtpbmQSHQoZREVMSVZFUllfS0lORF9VTlNQRUNJRklFRBAAEhYKEkRFTElWRVJZX0tJTkRfU0VORBABEhsKF0RFTElWRVJZX0tJTkRfQlJPQURDQVNUEAISFQoRREVMSVZFUllfS0lORF9LRVkQAzK5LQoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USXAoPU2VuZFRvT3duZXJPbmNlEiMuaGVkZ2Vyb3cudjEuU2VuZFRvT3duZXJPbmNlUmVxdWVzdBokLmhlZGdlcm93LnYxLlNlbmRUb093bmVyT25jZVJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJNCgpPcGVuU3RyZWFtEh4uaGVkZ2Vyb3cudjEuT3BlblN0cmVhbVJlcXVlc3QaHy5oZWRnZXJvdy52MS5PcGVuU3RyZWFtUmVzcG9uc2USUAoLV3JpdGVTdHJlYW0SHy5oZWRnZXJvdy52MS5Xcml0ZVN0cmVhbVJlcXVlc3QaIC5oZWRnZXJvdy52MS5Xcml0ZVN0cmVhbVJlc3BvbnNlEk0KClJlYWRTdHJlYW0SHi5oZWRnZXJvdy52MS5SZWFkU3RyZWFtUmVxdWVzdBofLmhlZGdlcm93LnYxLlJlYWRTdHJlYW1SZXNwb25zZRJTCgxBd2FpdFN0cmVhbXMSIC5oZWRnZXJvdy52MS5Bd2FpdFN0cmVhbXNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRTdHJlYW1zUmVzcG9uc2USUAoLQ2xvc2VTdHJlYW0SHy5oZWRnZXJvdy52MS5DbG9zZVN0cmVhbVJlcXVlc3QaIC5oZWRnZXJvdy52MS5DbG9zZVN0cmVhbVJlc3BvbnNlElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkQKB1B1Ymxpc2gSGy5oZWRnZXJvdy52MS5QdWJsaXNoUmVxdWVzdBocLmhlZGdlcm93LnYxLlB1Ymxpc2hSZXNwb25zZRJMCglTdWJzY3JpYmUSHS5oZWRnZXJvdy52MS5TdWJzY3JpYmVSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3Vic2NyaWJlUmVzcG9uc2UwARJMCglXYXRjaEZlZWQSHS5oZWRnZXJvdy52MS5XYXRjaEZlZWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuV2F0Y2hGZWVkUmVzcG9uc2UwARJNCgpDaGFuZ2VGZWVkEh4uaGVkZ2Vyb3cudjEuQ2hhbmdlRmVlZFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DaGFuZ2VGZWVkUmVzcG9uc2USSQoISG9sZExvY2sSHC5oZWRnZXJvdy52MS5Ib2xkTG9ja1JlcXVlc3QaHS5oZWRnZXJvdy52MS5Ib2xkTG9ja1Jlc3BvbnNlMAESWAoNSG9sZFNlbWFwaG9yZRIhLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlc3BvbnNlMAESRwoIS2VlcEhvbGQSHC5oZWRnZXJvdy52MS5LZWVwSG9sZFJlcXVlc3QaHS5oZWRnZXJvdy52MS5LZWVwSG9sZFJlc3BvbnNlElAKC0FjcXVpcmVMb2NrEh8uaGVkZ2Vyb3cudjEuQWNxdWlyZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQWNxdWlyZUxvY2tSZXNwb25zZRJQCgtSZWxlYXNlTG9jaxIfLmhlZGdlcm93LnYxLlJlbGVhc2VMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLlJlbGVhc2VMb2NrUmVzcG9uc2USXwoQQWNxdWlyZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEl8KEFJlbGVhc2VTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRJNCgpDYW5jZWxXYWl0Eh4uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVzcG9uc2USQQoGQ2xhaW1zEhouaGVkZ2Vyb3cudjEuQ2xhaW1zUmVxdWVzdBobLmhlZGdlcm93LnYxLkNsYWltc1Jlc3BvbnNlEk0KClJldm9rZUxvY2sSHi5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVxdWVzdBofLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXNwb25zZRJTCgxSZXZva2VQZXJtaXQSIC5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2USRwoIU3RlcERvd24SHC5oZWRnZXJvdy52MS5TdGVwRG93blJlcXVlc3QaHS5oZWRnZXJvdy52MS5TdGVwRG93blJlc3BvbnNlEkEKBlNoYXJkcxIaLmhlZGdlcm93LnYxLlNoYXJkc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TaGFyZHNSZXNwb25zZRJWCg1TdGF0ZVByZWZpeGVzEiEuaGVkZ2Vyb3cudjEuU3RhdGVQcmVmaXhlc1JlcXVlc3QaIi5oZWRnZXJvdy52MS5TdGF0ZVByZWZpeGVzUmVzcG9uc2USWQoOQWRkU3RhdGVQcmVmaXgSIi5oZWRnZXJvdy52MS5BZGRTdGF0ZVByZWZpeFJlcXVlc3QaIy5oZWRnZXJvdy52MS5BZGRTdGF0ZVByZWZpeFJlc3BvbnNlEmIKEVJlbW92ZVN0YXRlUHJlZml4EiUuaGVkZ2Vyb3cudjEuUmVtb3ZlU3RhdGVQcmVmaXhSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuUmVtb3ZlU3RhdGVQcmVmaXhSZXNwb25zZRJQCgtBbGFybUNvdW50cxIfLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVxdWVzdBogLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVzcG9uc2USQQoGQWxhcm1zEhouaGVkZ2Vyb3cudjEuQWxhcm1zUmVxdWVzdBobLmhlZGdlcm93LnYxLkFsYXJtc1Jlc3BvbnNlElAKC1JldHJ5QWxhcm1zEh8uaGVkZ2Vyb3cudjEuUmV0cnlBbGFybXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmV0cnlBbGFybXNSZXNwb25zZRJKCglTY2hlZHVsZXMSHS5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVzcG9uc2USUwoMU2NoZWR1bGVSdW5zEiAuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVxdWVzdBohLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1Jlc3BvbnNlElAKC1J1blNjaGVkdWxlEh8uaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXNwb25zZRJWCg1QYXVzZVNjaGVkdWxlEiEuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5QYXVzZVNjaGVkdWxlUmVzcG9uc2USWQoOUmVzdW1lU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5SZXN1bWVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5SZXN1bWVTY2hlZHVsZVJlc3BvbnNlElkKDkRlbGV0ZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXNwb25zZRJNCgpBY3F1aXJlUnVuEh4uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlcXVlc3QaHy5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVzcG9uc2USRwoIUmVuZXdSdW4SHC5oZWRnZXJvdy52MS5SZW5ld1J1blJlcXVlc3QaHS5oZWRnZXJvdy52MS5SZW5ld1J1blJlc3BvbnNlEkoKCUZpbmlzaFJ1bhIdLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXNwb25zZRJPCgpTcGlsbFdyaXRlEh4uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVzcG9uc2UoARJMCglTcGlsbFJlYWQSHS5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVzcG9uc2UwARJNCgpTcGlsbENsb3NlEh4uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVzcG9uc2USTQoKU3BpbGxTdGF0cxIeLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1Jlc3BvbnNlEkoKCVNwaWxsT3BlbhIdLmhlZGdlcm93LnYxLlNwaWxsT3BlblJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbE9wZW5SZXNwb25zZRJKCglTcGlsbEZpbmQSHS5oZWRnZXJvdy52MS5TcGlsbEZpbmRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxGaW5kUmVzcG9uc2USUAoLU3BpbGxBcHBlbmQSHy5oZWRnZXJvdy52MS5TcGlsbEFwcGVuZFJlcXVlc3QaIC5oZWRnZXJvdy52MS5TcGlsbEFwcGVuZFJlc3BvbnNlEk0KClNwaWxsRmV0Y2gSHi5oZWRnZXJvdy52MS5TcGlsbEZldGNoUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsRmV0Y2hSZXNwb25zZRJKCglTcGlsbEZyZWUSHS5oZWRnZXJvdy52MS5TcGlsbEZyZWVSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxGcmVlUmVzcG9uc2USTwoKQmF0Y2hSZWFkcxIeLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1Jlc3BvbnNlMAESUgoLQmF0Y2hXcml0ZXMSHy5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1Jlc3BvbnNlMAESUgoLQmF0Y2hDbGFpbXMSHy5oZWRnZXJvdy52MS5CYXRjaENsYWltc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaENsYWltc1Jlc3BvbnNlMAESQQoGQXR0YWNoEhouaGVkZ2Vyb3cudjEuQXR0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkF0dGFjaFJlc3BvbnNlElwKD1JlbmV3QXR0YWNobWVudBIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXNwb25zZRJeCg9XYXRjaEF0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVzcG9uc2UwARJfChBGaW5pc2hEZWxpdmVyaWVzEiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2USQQoGRGV0YWNoEhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkRldGFjaFJlc3BvbnNlElYKDUxvb2tVcFNoYXJkZXISIS5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXNwb25zZWIGcHJvdG8z", [import_wkt3.file_google_protobuf_duration, import_wkt3.file_google_protobuf_timestamp]);
 var StatusRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 0);
 var StatusResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 1);
 var HandlerGapSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 2);
@@ -3625,163 +3746,171 @@ var OwnerRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedge
 var OwnerResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 38);
 var SendToOwnerRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 39);
 var SendToOwnerResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 40);
-var BroadcastRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 41);
-var BroadcastResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 42);
-var StreamToLeaderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 43);
-var StreamToLeaderOpenSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 44);
-var StreamToLeaderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 45);
-var StreamBroadcastRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 46);
-var StreamBroadcastOpenSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 47);
-var StreamBroadcastResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 48);
-var StreamFailureSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 49);
-var ByteBatchSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 50);
-var OpenStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 51);
-var StreamMembersSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 52);
-var OpenStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 53);
-var WriteStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 54);
-var WriteStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 55);
-var ReadStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 56);
-var ReadStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 57);
-var AwaitStreamsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 58);
-var AwaitStreamsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 59);
-var StreamPartSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 60);
-var CloseStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 61);
-var CloseStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 62);
-var WatchLogRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 63);
-var WatchLogResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 64);
-var WatchPrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 65);
-var WatchPrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 66);
-var PublishRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 67);
-var TopicMessageSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 68);
-var PublishResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 69);
-var SubscribeRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 70);
-var SubscribeResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 71);
-var WatchFeedRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 72);
-var WatchFeedResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 73);
-var FeedItemsOpenedSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 74);
-var FeedFailureSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 75);
-var FeedItemSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 76);
-var ChangeFeedRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 77);
-var ChangeFeedResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 78);
-var HoldLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 79);
-var HoldLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 80);
-var HoldSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 81);
-var HoldSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 82);
-var KeepHoldRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 83);
-var KeepHoldResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 84);
-var AcquireLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 85);
-var AcquireLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 86);
-var ReleaseLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 87);
-var ReleaseLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 88);
-var AcquireSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 89);
-var AcquireSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 90);
-var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 91);
-var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 92);
-var CancelWaitRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 93);
-var CancelWaitResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 94);
-var ClaimsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 95);
-var ClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 96);
-var ClaimStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 97);
-var ClaimantSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 98);
-var RevokeLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 99);
-var RevokeLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 100);
-var RevokePermitRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 101);
-var RevokePermitResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 102);
-var StepDownRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 103);
-var StepDownResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 104);
-var ShardsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 105);
-var ShardsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 106);
-var ShardOwnerSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 107);
-var StatePrefixesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 108);
-var StatePrefixesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 109);
-var AddStatePrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 110);
-var AddStatePrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 111);
-var RemoveStatePrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 112);
-var RemoveStatePrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 113);
-var AlarmCountsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 114);
-var AlarmCountsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 115);
-var PrefixAlarmsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 116);
-var LateAlarmCauseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 117);
-var AlarmsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 118);
-var AlarmsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 119);
-var AlarmStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 120);
-var RetryAlarmsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 121);
-var RetryAlarmsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 122);
-var SchedulesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 123);
-var SchedulesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 124);
-var ScheduleStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 125);
-var RunStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 126);
-var ScheduleRunsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 127);
-var ScheduleRunsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 128);
-var RunScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 129);
-var RunScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 130);
-var PauseScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 131);
-var PauseScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 132);
-var ResumeScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 133);
-var ResumeScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 134);
-var DeleteScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 135);
-var DeleteScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 136);
-var AcquireRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 137);
-var AcquireRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 138);
-var RenewRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 139);
-var RenewRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 140);
-var FinishRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 141);
-var FinishRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 142);
-var SpillWriteRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 143);
-var SpillLimitsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 144);
-var SpillWriteResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 145);
-var SpillStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 146);
-var SpillTierSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 147);
-var SpillReadRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 148);
-var SpillReadResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 149);
-var SpillCloseRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 150);
-var SpillCloseResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 151);
-var SpillStatsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 152);
-var SpillStatsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 153);
-var SpillOpenRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 154);
-var SpillOpenResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 155);
-var SpillFindRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 156);
-var SpillFindResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 157);
-var SpillAppendRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 158);
-var SpillAppendResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 159);
-var SpillFetchRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 160);
-var SpillFetchResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 161);
-var SpillFreeRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 162);
-var SpillFreeResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 163);
-var BatchReadsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 164);
-var BatchReadsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 165);
-var BatchWritesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 166);
-var BatchWritesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 167);
-var BatchClaimsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 168);
-var BatchClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 169);
-var BatchedCallSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 170);
-var BatchedResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 171);
-var BatchedErrorSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 172);
-var AttachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 173);
-var StateHandlersSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 174);
-var StateHandlerSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 175);
-var AttachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 176);
-var RenewAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 177);
-var TaskFailuresSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 178);
-var RenewAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 179);
-var GrantsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 180);
-var ProcessRolesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 181);
-var WatchAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 182);
-var WatchAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 183);
-var DeliverySchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 184);
-var DeliveredStreamSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 185);
-var StepInputSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 186);
-var StepChangeSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 187);
-var RejectionSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 188);
-var FinishDeliveriesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 189);
-var DeliveryResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 190);
-var FinishDeliveriesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 191);
-var DetachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 192);
-var DetachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 193);
-var LookUpSharderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 194);
-var LookUpSharderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 195);
-var ErrorDetailSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 196);
-var LostRecordsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 197);
+var SendToOwnerOnceRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 41);
+var SendToOwnerOnceResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 42);
+var BroadcastRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 43);
+var BroadcastResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 44);
+var StreamToLeaderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 45);
+var StreamToLeaderOpenSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 46);
+var StreamToLeaderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 47);
+var StreamBroadcastRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 48);
+var StreamBroadcastOpenSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 49);
+var StreamBroadcastResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 50);
+var StreamFailureSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 51);
+var ByteBatchSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 52);
+var OpenStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 53);
+var StreamMembersSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 54);
+var OpenStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 55);
+var WriteStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 56);
+var WriteStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 57);
+var ReadStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 58);
+var ReadStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 59);
+var AwaitStreamsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 60);
+var AwaitStreamsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 61);
+var StreamPartSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 62);
+var CloseStreamRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 63);
+var CloseStreamResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 64);
+var WatchLogRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 65);
+var WatchLogResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 66);
+var WatchPrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 67);
+var WatchPrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 68);
+var PublishRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 69);
+var TopicMessageSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 70);
+var PublishResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 71);
+var SubscribeRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 72);
+var SubscribeResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 73);
+var WatchFeedRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 74);
+var WatchFeedResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 75);
+var FeedItemsOpenedSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 76);
+var FeedFailureSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 77);
+var FeedItemSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 78);
+var ChangeFeedRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 79);
+var ChangeFeedResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 80);
+var HoldLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 81);
+var HoldLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 82);
+var HoldSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 83);
+var HoldSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 84);
+var KeepHoldRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 85);
+var KeepHoldResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 86);
+var AcquireLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 87);
+var AcquireLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 88);
+var ReleaseLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 89);
+var ReleaseLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 90);
+var AcquireSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 91);
+var AcquireSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 92);
+var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 93);
+var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 94);
+var CancelWaitRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 95);
+var CancelWaitResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 96);
+var ClaimsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 97);
+var ClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 98);
+var ClaimStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 99);
+var ClaimantSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 100);
+var RevokeLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 101);
+var RevokeLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 102);
+var RevokePermitRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 103);
+var RevokePermitResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 104);
+var StepDownRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 105);
+var StepDownResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 106);
+var ShardsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 107);
+var ShardsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 108);
+var ShardOwnerSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 109);
+var StatePrefixesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 110);
+var StatePrefixesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 111);
+var AddStatePrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 112);
+var AddStatePrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 113);
+var RemoveStatePrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 114);
+var RemoveStatePrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 115);
+var AlarmCountsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 116);
+var AlarmCountsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 117);
+var PrefixAlarmsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 118);
+var LateAlarmCauseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 119);
+var AlarmsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 120);
+var AlarmsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 121);
+var AlarmStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 122);
+var RetryAlarmsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 123);
+var RetryAlarmsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 124);
+var SchedulesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 125);
+var SchedulesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 126);
+var ScheduleStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 127);
+var RunStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 128);
+var ScheduleRunsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 129);
+var ScheduleRunsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 130);
+var RunScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 131);
+var RunScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 132);
+var PauseScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 133);
+var PauseScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 134);
+var ResumeScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 135);
+var ResumeScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 136);
+var DeleteScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 137);
+var DeleteScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 138);
+var AcquireRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 139);
+var AcquireRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 140);
+var RenewRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 141);
+var RenewRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 142);
+var FinishRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 143);
+var FinishRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 144);
+var SpillWriteRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 145);
+var SpillLimitsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 146);
+var SpillWriteResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 147);
+var SpillStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 148);
+var SpillTierSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 149);
+var SpillReadRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 150);
+var SpillReadResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 151);
+var SpillCloseRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 152);
+var SpillCloseResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 153);
+var SpillStatsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 154);
+var SpillStatsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 155);
+var SpillOpenRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 156);
+var SpillOpenResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 157);
+var SpillFindRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 158);
+var SpillFindResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 159);
+var SpillAppendRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 160);
+var SpillAppendResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 161);
+var SpillFetchRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 162);
+var SpillFetchResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 163);
+var SpillFreeRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 164);
+var SpillFreeResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 165);
+var BatchReadsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 166);
+var BatchReadsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 167);
+var BatchWritesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 168);
+var BatchWritesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 169);
+var BatchClaimsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 170);
+var BatchClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 171);
+var BatchedCallSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 172);
+var BatchedResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 173);
+var BatchedErrorSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 174);
+var AttachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 175);
+var StateHandlersSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 176);
+var StateHandlerSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 177);
+var NamedAlarmHandlersSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 178);
+var NamedAlarmHandlerSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 179);
+var AttachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 180);
+var RenewAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 181);
+var TaskFailuresSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 182);
+var RenewAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 183);
+var GrantsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 184);
+var ProcessRolesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 185);
+var WatchAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 186);
+var WatchAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 187);
+var DeliverySchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 188);
+var DeliveredStreamSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 189);
+var StepInputSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 190);
+var NamedAlarmTimesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 191);
+var NamedAlarmTimeSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 192);
+var StepChangeSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 193);
+var NamedAlarmChangesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 194);
+var NamedAlarmChangeSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 195);
+var RejectionSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 196);
+var FinishDeliveriesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 197);
+var DeliveryResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 198);
+var FinishDeliveriesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 199);
+var DetachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 200);
+var DetachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 201);
+var LookUpSharderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 202);
+var LookUpSharderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 203);
+var ErrorDetailSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 204);
+var LostRecordsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 205);
 var AlarmPhase;
 ((AlarmPhase) => {
   AlarmPhase[AlarmPhase["UNSPECIFIED"] = 0] = "UNSPECIFIED";
@@ -3802,7 +3931,7 @@ var HedgerowService = /* @__PURE__ */ import_codegenv2.serviceDesc(file_hedgerow
 
 // src/gen/hedgerow/v1/peer_pb.ts
 var import_codegenv22 = require("@bufbuild/protobuf/codegenv2");
-var file_hedgerow_v1_peer = /* @__PURE__ */ import_codegenv22.fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Ir0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIEhgKEG1pc3NpbmdfcHJlZml4ZXMYByADKAkSFAoMbGFja3Nfc2hhcmRzGAggASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAki5QEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQESDgoGc3RyaWN0GAggASgIEhUKDW5lZWRlZF9jcmVkaXQYCSABKA1CCwoJX3BhdXNlX21zIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciK+AQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJEh0KEGFjY2VwdF93aXRoaW5fbXMYAyABKA1IAIgBARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCEwoRX2FjY2VwdF93aXRoaW5fbXMy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+var file_hedgerow_v1_peer = /* @__PURE__ */ import_codegenv22.fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUi4QEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb25CCgoIX2N1cnJlbnQiPgoKTGVhZGVySGludBIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEhAKCHJlbGVhc2VkGAMgASgIIogBCg1BcHBlbmRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESEgoKZmVuY2VfbmFtZRgFIAEoCRITCgtmZW5jZV90b2tlbhgGIAEoBEINCgtfaWZfdmVyc2lvbiIjCg5BcHBlbmRSZXNwb25zZRIRCgl0aW1lc3RhbXAYASABKAEiYgoORGVsaXZlclJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIh8KD0RlbGl2ZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImsKF0RlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIoChhEZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USDAoEZGF0YRgBIAEoDCI6Cg9Bbm5vdW5jZVJlcXVlc3QSJwoGbGVhZGVyGAEgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludCISChBBbm5vdW5jZVJlc3BvbnNlIjAKE1Jlc2lnbkxlYWRlclJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAQiRQoUUmVzaWduTGVhZGVyUmVzcG9uc2USDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBINCgVzdGF5cxgDIAEoCCI6ChZQcmVmZXJTdWNjZXNzb3JSZXF1ZXN0Eg0KBXRva2VuGAEgASgEEhEKCXN1Y2Nlc3NvchgCIAEoCSIZChdQcmVmZXJTdWNjZXNzb3JSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiIWChRMaXN0UHJvY2Vzc2VzUmVxdWVzdCKJAQoVTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEigKBG5vZGUYASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlUHJvY2Vzc2VzEhcKD2hhc19sZWFkZXJfdGFzaxgCIAEoCBItCgxoYW5kbGVyX3NldHMYAyADKAsyFy5oZWRnZXJvdy52MS5IYW5kbGVyU2V0Ir0BCgpIYW5kbGVyU2V0EgwKBG5hbWUYASABKAkSDgoGYWdlX21zGAIgASgBEg0KBXJvbGVzGAMgAygJEhAKCGhhbmRsZXJzGAQgAygJEikKBnN0YXRlcxgFIAMoCzIZLmhlZGdlcm93LnYxLlN0YXRlSGFuZGxlchIVCg1mb3J3YXJkc19rZXlzGAYgASgIEhgKEG1pc3NpbmdfcHJlZml4ZXMYByADKAkSFAoMbGFja3Nfc2hhcmRzGAggASgIIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkimQIKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kEhUKCHBhdXNlX21zGAcgASgNSACIAQESDgoGc3RyaWN0GAggASgIEhUKDW5lZWRlZF9jcmVkaXQYCSABKA0SHQoQd2FpdHNfZm9yX21lbW9yeRgKIAEoCEgBiAEBQgsKCV9wYXVzZV9tc0ITChFfd2FpdHNfZm9yX21lbW9yeSJUCgpTdHJlYW1PcGVuEgwKBGtpbmQYASABKAkSDwoHb3BlbmluZxgCIAEoDBITCgt0cmFjZXBhcmVudBgDIAEoCRISCgp0cmFjZXN0YXRlGAQgASgJIjMKCVN0cmVhbUVuZBImCgVlcnJvchgBIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3IivgEKDVN0cmVhbU9wZW5pbmcSOgoIbWV0YWRhdGEYASADKAsyKC5oZWRnZXJvdy52MS5TdHJlYW1PcGVuaW5nLk1ldGFkYXRhRW50cnkSDAoEZnJvbRgCIAEoCRIdChBhY2NlcHRfd2l0aGluX21zGAMgASgNSACIAQEaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQhMKEV9hY2NlcHRfd2l0aGluX21zMtYGCgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlElMKDFJlc2lnbkxlYWRlchIgLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXNwb25zZRJcCg9QcmVmZXJTdWNjZXNzb3ISIy5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2USRAoHRXhhbWluZRIbLmhlZGdlcm93LnYxLkV4YW1pbmVSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRXhhbWluZVJlc3BvbnNlElYKDUxpc3RQcm9jZXNzZXMSIS5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
 var LeaderHintSchema = /* @__PURE__ */ import_codegenv22.messageDesc(file_hedgerow_v1_peer, 5);
 
 // src/rpc/leader-hint.ts
@@ -3839,7 +3968,7 @@ var NEVER_MS = 2 ** 32 - 1;
 function isProxyStatus(status) {
   return status in MEANINGS;
 }
-function proxyError(status, headers, body, url, cause) {
+function proxyError(status, headers, body, url, cause = new Error(`HTTP status ${status}`)) {
   const [code, fix] = MEANINGS[status] ?? ["outcome_unknown", "check that it is a node's address"];
   const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";
   const where = url === null ? server : `${server} at ${shownUrl(url)}`;
@@ -5181,6 +5310,7 @@ var IDEMPOTENCY = {
   stepDown: "at most once",
   send: "at most once",
   sendToOwner: "at most once",
+  sendToOwnerOnce: "at most once",
   broadcast: "at most once",
   streamToLeader: "at most once",
   streamBroadcast: "at most once",
@@ -5736,7 +5866,7 @@ function waitTimeoutError(what, { timeoutMs }, reason, cause) {
 }
 
 // src/client/client.ts
-var import_connect8 = require("@connectrpc/connect");
+var import_connect9 = require("@connectrpc/connect");
 
 // src/client/transport/calls.ts
 var import_protobuf8 = require("@bufbuild/protobuf");
@@ -6333,6 +6463,54 @@ async function* fromArray(items) {
   yield* items;
 }
 
+// src/client/transport/call-with-id.ts
+var import_connect6 = require("@connectrpc/connect");
+
+// src/portable/call-id.ts
+var MAX_CALL_ID_BYTES = 256;
+var DEFAULT_TTL_MS = 86400000;
+function callIdOf({ id, idTtl } = {}) {
+  if (id === undefined) {
+    if (idTtl === undefined)
+      return;
+    throw usageError("sendToOwner: idTtl has no effect without an id: add one, or drop it");
+  }
+  checkFilled("sendToOwner: the call's id", id, MAX_CALL_ID_BYTES);
+  return { id, ttlMs: requireTtl("sendToOwner: the id", idTtl ?? DEFAULT_TTL_MS) };
+}
+function isRecordedRejection({ rejection }) {
+  return rejection !== undefined && !rejection.code.startsWith("hedgerow.");
+}
+
+// src/client/transport/call-with-id.ts
+async function sendCallWithId({
+  operation,
+  run,
+  send,
+  onNodeFailed
+}) {
+  let failedUrl = null;
+  try {
+    return await run((url, timeoutMs) => send(url, timeoutMs).catch((thrown) => {
+      failedUrl = isNodeFailure(thrown) ? url : null;
+      throw thrown;
+    }));
+  } catch (first) {
+    if (failedUrl === null || operation.ended !== null)
+      throw first;
+    onNodeFailed(failedUrl, HedgerowError.from(first));
+  }
+  return await run(send).catch((thrown) => {
+    const last = HedgerowError.from(thrown);
+    throw isRecordedRejection(last) ? last : errorAfterUnknownOutcome(last, undefined);
+  });
+}
+function isNodeFailure(thrown) {
+  const { code } = failureOf(thrown);
+  const isReported = thrown instanceof import_connect6.ConnectError && thrown.details.length > 0 && thrown.cause === undefined;
+  return code === "stopped" || code === "outcome_unknown" && !isReported;
+}
+
 // src/rpc/limits.ts
 var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
 var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
@@ -6581,7 +6759,7 @@ function hedgedAttempt(clock, attempt, hedging) {
 
 // src/client/transport/sharing/shared-attempt.ts
 var import_wkt7 = require("@bufbuild/protobuf/wkt");
-var import_connect6 = require("@connectrpc/connect");
+var import_connect7 = require("@connectrpc/connect");
 class NotSent {
   reason;
   constructor(reason) {
@@ -6702,7 +6880,7 @@ function errorFromDetail({
   detail
 }) {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
-  return fromConnectError(new import_connect6.ConnectError(message, status, undefined, details));
+  return fromConnectError(new import_connect7.ConnectError(message, status, undefined, details));
 }
 function canceledError2({ what }) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
@@ -6764,11 +6942,12 @@ class Retrier {
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered)
           attempt = 0;
-        const pauseMs = this.#pauseMs(attempt, error);
+        const pauseMs = retryPauseMs(this.runtime.random, this.addresses.urls.length, attempt, error);
         const isLate = clock.now() + pauseMs >= (rules.retryUntil ?? Infinity);
         const isOver = isLate || !this.#hasTimeForRetry(operation, error, pauseMs) || attempt >= retries;
-        if (isOver || !mayRepeat(error, idempotency)) {
-          if (error.code === "timeout" || error.code === "stopped")
+        const isLeftToCaller = error.code === "overloaded" && !this.options.retriesOverloaded;
+        if (isOver || isLeftToCaller || !mayRepeat(error, idempotency)) {
+          if (error.code === "timeout" || error.code === "stopped" || isLeftToCaller)
             this.addresses.leave(url, error);
           if (hasEffect && isSent && operation.ended !== null)
             throw interruptedError(operation.what, error);
@@ -6801,12 +6980,6 @@ class Retrier {
     const delayMs = shareMs(remainingMs, rules);
     return delayMs + MIN_RETRY_MS < remainingMs ? delayMs : null;
   }
-  #pauseMs(attempt, { retryDelayMs = 0 }) {
-    const round = attempt - (this.addresses.urls.length - 1);
-    if (round < 0)
-      return retryDelayMs;
-    return Math.max(retryDelayMs, backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest));
-  }
   async #switchNode(url, error, operation) {
     const { leader } = error;
     this.addresses.leave(url, error);
@@ -6832,6 +7005,12 @@ class Retrier {
     await Promise.allSettled(requests);
   }
 }
+function retryPauseMs(random, nodes, attempt, { retryDelayMs = 0 }) {
+  const round = attempt - (nodes - 1);
+  if (round < 0)
+    return retryDelayMs;
+  return Math.max(retryDelayMs, backoffMs(random, round, PAUSE.first, PAUSE.longest));
+}
 function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   const waitMs = waitMsOf(request);
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
@@ -6847,7 +7026,7 @@ function waitMsOf(request) {
 var import_protobuf6 = require("@bufbuild/protobuf");
 
 // src/client/transport/sharing/refusals.ts
-var import_connect7 = require("@connectrpc/connect");
+var import_connect8 = require("@connectrpc/connect");
 var REFUSALS = [
   "not_supported",
   "not_found",
@@ -6855,14 +7034,14 @@ var REFUSALS = [
   "too_large",
   "invalid_argument"
 ];
-var GATEWAY_REFUSALS = new Set([import_connect7.Code.Unimplemented, import_connect7.Code.PermissionDenied]);
+var GATEWAY_REFUSALS = new Set([import_connect8.Code.Unimplemented, import_connect8.Code.PermissionDenied]);
 function isRefusalInStream(thrown, error) {
   if (isFromNode(thrown))
     return HedgerowError.is(error, ...REFUSALS);
-  return thrown instanceof import_connect7.ConnectError && GATEWAY_REFUSALS.has(thrown.code);
+  return thrown instanceof import_connect8.ConnectError && GATEWAY_REFUSALS.has(thrown.code);
 }
 function isFromNode(thrown) {
-  return thrown instanceof import_connect7.ConnectError && thrown.details.length > 0;
+  return thrown instanceof import_connect8.ConnectError && thrown.details.length > 0;
 }
 function isRefusingStatus(status) {
   return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
@@ -6971,6 +7150,7 @@ function unknownOutcomeError(cause) {
 // src/client/transport/sharing/call-queue.ts
 var MAX_IN_FLIGHT = 2;
 var LATE_MS = 20;
+var FULL_LOAD_CALLS = 40;
 var AFTER_BATCH_MS = 20;
 var MAX_CALL_BYTES2 = 64 * 1024;
 var MAX_BATCH_CALLS = 256;
@@ -6987,6 +7167,7 @@ class CallQueue {
   #state = EMPTY;
   #queued = [];
   #flights = [];
+  #sentCalls = 0;
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
   constructor(clock, method, shutdown) {
@@ -7024,10 +7205,10 @@ class CallQueue {
     if (this.#queued.length === 0)
       return;
     const now = this.clock.now();
-    this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
-    const blocking = this.#flights.at(-MAX_IN_FLIGHT);
-    if (blocking !== undefined) {
-      const timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+    this.#flights = this.#flights.filter(({ sentAt }) => sentAt + LATE_MS > now);
+    const freeAt = this.#freeAt();
+    if (freeAt > now) {
+      const timer = this.clock.schedule(freeAt - now, () => this.#sendIfFree());
       this.#enter({ kind: "blocked", timer });
       return;
     }
@@ -7040,13 +7221,19 @@ class CallQueue {
       for (const batch of batchesOf(calls))
         this.#send(batch, now);
   }
+  #freeAt() {
+    const load = Math.min(1, (this.#sentCalls + this.#queued.length) / FULL_LOAD_CALLS);
+    return (this.#flights.at(-MAX_IN_FLIGHT)?.sentAt ?? Number.NEGATIVE_INFINITY) + load * LATE_MS;
+  }
   #send(calls, now) {
     const first = calls[0];
     const mayWait = first.options.acquisition?.mayWait === true;
     const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
-    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
+    const flight = { sentAt: now, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
+    this.#sentCalls += calls.length;
     const onEnd = () => {
+      this.#sentCalls -= calls.length;
       if (calls.length > 1)
         this.#batchEndedAt = this.clock.now();
       this.#flights = this.#flights.filter((each) => each !== flight);
@@ -7183,7 +7370,8 @@ var LIMITED = new Set([
   HedgerowService.method.keys,
   HedgerowService.method.list,
   HedgerowService.method.send,
-  HedgerowService.method.sendToOwner
+  HedgerowService.method.sendToOwner,
+  HedgerowService.method.sendToOwnerOnce
 ]);
 
 class Calls {
@@ -7355,7 +7543,9 @@ class Calls {
       maxAttemptMs,
       ifSlow: slowAttemptRuleOf(method, idempotency, request)
     };
-    const response = await this.#retrier.run(operation, call, rules);
+    const run = (send) => this.#retrier.run(operation, send, rules);
+    const hasId = import_protobuf8.isMessage(request, SendToOwnerOnceRequestSchema);
+    const response = await (hasId && retries > 0 ? sendCallWithId({ operation, run, send: call, onNodeFailed: this.#leaveFailedNode }) : run(call));
     options.onHeader?.(response.header);
     if (response.trailer)
       options.onTrailer?.(response.trailer);
@@ -7369,6 +7559,10 @@ class Calls {
     fillVersions(response.message);
     return response;
   }
+  #leaveFailedNode = (url, error) => {
+    this.options.onRetry(error);
+    this.#addresses.leave(url, error);
+  };
   #begin(what, options, defaultMs) {
     const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
     const { signal } = options;
@@ -7379,7 +7573,8 @@ class Calls {
   }
 }
 function isFromHandler(request) {
-  return import_protobuf8.isMessage(request, SendToOwnerRequestSchema) && Boolean(request.callers);
+  const isToOwner = import_protobuf8.isMessage(request, SendToOwnerRequestSchema) || import_protobuf8.isMessage(request, SendToOwnerOnceRequestSchema);
+  return isToOwner && Boolean(request.callers);
 }
 
 // src/client/transport/resumed-stream.ts
@@ -7790,7 +7985,7 @@ function createClient(options) {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
   const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
-  return import_connect8.makeAnyClient(HedgerowService, (method) => {
+  return import_connect9.makeAnyClient(HedgerowService, (method) => {
     const call = Reflect.get(client, method.localName) ?? null;
     return call !== null && givesStream(method) ? leavable(call) : call;
   });
@@ -7803,7 +7998,7 @@ function leavable(call) {
 }
 function clientOf(calls, clock, checker) {
   const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(checker, method, functionOf(calls, clock, method));
-  return import_connect8.makeAnyClient(HedgerowService, functions);
+  return import_connect9.makeAnyClient(HedgerowService, functions);
 }
 function functionOf(calls, clock, method) {
   return (request, options) => {
@@ -8681,9 +8876,10 @@ function isReadable(input) {
 }
 
 // src/portable/late-message.ts
-function warnOfLateMessage(logger, what) {
+function warnOfLateMessage(warner, what) {
   const problem = "a message was dropped, since its source yielded it after the stream had ended";
-  logger.warn(`${what}: ${problem}: give each stream a source of its own, such as a list`);
+  const fix = "if streams share a source, such as a queue, give each a list of its own";
+  warner.warn(`late message of ${what}`, `${what}: ${problem}: ${fix}`, {});
 }
 
 // src/client/streams/idle-streams.ts
@@ -8706,21 +8902,23 @@ class IdleStreams {
   }
   async wait(id, signal) {
     if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil)
-      return 0;
+      return;
     const member = this.#members.get(id) ?? this.#join(id);
     if (!member.isAwaited)
-      return 0;
+      return;
     const unfollow = onAbort(signal, () => this.leave(id));
-    return await member.left.promise.finally(unfollow);
+    const failure = await member.left.promise.finally(unfollow);
+    if (failure !== null)
+      throw failure;
   }
-  leave(id, spentMs = 0) {
+  leave(id, failure = null) {
     const member = this.#members.get(id);
     if (member === undefined)
       return;
     const { group, left } = member;
     this.#members.delete(id);
     group.members.delete(id);
-    left.resolve(spentMs);
+    left.resolve(failure);
     if (group.members.size > 0)
       return;
     this.#groups.delete(group);
@@ -8741,7 +8939,6 @@ class IdleStreams {
   async #poll({ members, emptied: { signal } }) {
     const { clock } = this.calls;
     while (!signal.aborted) {
-      const since = clock.now();
       for (const member of members.values())
         member.isAwaited = true;
       try {
@@ -8749,11 +8946,13 @@ class IdleStreams {
         const { ready } = await this.calls.call("awaitStreams", { streams }, { signal });
         for (const id of ready)
           this.leave(id);
-      } catch {
-        if (!signal.aborted)
+      } catch (thrown) {
+        const error = HedgerowError.from(thrown);
+        const isRefused = !mayRepeat(error, "read");
+        if (isRefused && !signal.aborted)
           this.#fallbackUntil = clock.now() + FALLBACK_MS;
         for (const id of [...members.keys()])
-          this.leave(id, clock.now() - since);
+          this.leave(id, isRefused ? null : error);
       }
     }
   }
@@ -9038,7 +9237,7 @@ class StreamSide {
       what: this.role === "sender" ? "message" : "reply",
       maxMessageBytes,
       batchBytes,
-      onLateMessage: () => warnOfLateMessage(this.calls.logger, this.what),
+      onLateMessage: () => warnOfLateMessage(this.calls.warner, this.what),
       onFailure,
       onBlockedChange: (isBlocked) => {
         this.#isSendBlocked = isBlocked;
@@ -9093,7 +9292,6 @@ class StreamSide {
   }
   async #readAll({ calls, id: stream, signal }) {
     const idle = IdleStreams.of(calls);
-    let spentMs = 0;
     for (let sequence = 1n;!this.#unread.hasEnded; ) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();
@@ -9101,7 +9299,7 @@ class StreamSide {
           await calls.call("readStream", { stream, sequence: 0n }, { signal });
         continue;
       }
-      const response = await calls.call("readStream", { stream, sequence }, { signal, spentMs });
+      const response = await calls.call("readStream", { stream, sequence }, { signal });
       if (!response.idle)
         idle.leave(stream);
       if (this.#unread.hasEnded)
@@ -9113,7 +9311,8 @@ class StreamSide {
         this.#onEnd(response.failure);
       else if (response.wantsReceipt && this.#unread.isFull)
         await calls.call("readStream", { stream, received: sequence }, { signal });
-      spentMs = response.idle ? await idle.wait(stream, signal) : 0;
+      if (response.idle)
+        await idle.wait(stream, signal);
       sequence++;
     }
   }
@@ -10252,7 +10451,7 @@ class TopicPublisher {
     this.#current = null;
     if (calls.size === 0)
       return;
-    this.#current = { calls, state: "unsent" };
+    this.#current = { calls, sent: [], state: "unsent" };
     this.#send(this.#current);
   }
   #take() {
@@ -10281,12 +10480,15 @@ class TopicPublisher {
     const calls = [...request.calls];
     const deadline = Math.max(...calls.map((call) => call.deadline));
     const sender = this.#senderWith(calls[0]?.token?.authorization);
-    let failure = null;
-    try {
-      await sender.publish(() => this.#beginAttempt(request), deadline);
-    } catch (error) {
-      failure = HedgerowError.from(error);
-    }
+    let failure;
+    do {
+      try {
+        await sender.publish(() => this.#beginAttempt(request), deadline);
+        failure = null;
+      } catch (error) {
+        failure = HedgerowError.from(error);
+      }
+    } while (failure !== null && this.#endForbidden(request, failure));
     if (request.state === "in flight" && (failure === null || mayBeDone(failure)))
       this.#sequence++;
     for (const call of request.calls)
@@ -10301,11 +10503,24 @@ class TopicPublisher {
     else
       sendNext();
   }
+  #endForbidden(request, failure) {
+    if (failure.code !== "forbidden")
+      return false;
+    if (!request.sent.some(({ topic }) => topic === failure.key))
+      return false;
+    for (const call of request.calls) {
+      if (call.message.topic === failure.key)
+        this.#end(call, failure);
+    }
+    request.state = "unsent";
+    return request.calls.size > 0;
+  }
   #beginAttempt(request) {
     if (request.calls.size === 0)
       throw new NotSent(new HedgerowError("canceled", "publish: no caller waits any more"));
     request.state = "in flight";
     const messages = Array.from(request.calls, ({ message }) => message);
+    request.sent = messages;
     const fields = { publisher: this.#id, sequence: this.#sequence };
     return { ...import_protobuf15.create(PublishRequestSchema, fields), messages };
   }
@@ -10364,45 +10579,56 @@ function fullQueueError() {
 }
 
 // src/client/transport/transfer-calls.ts
-var DEFAULT_TIMEOUT_MS = 1e4;
 var RECORDS_TIMEOUT_MS = 30000;
 var CLOSE_STREAM_TIMEOUT_MS = 2000;
-var AWAIT_STREAMS_TIMEOUT_MS = 5000;
-var MIN_READ_TIMEOUT_MS = 1000;
-function recordsTimeoutMs(clientMs) {
-  return clientMs === DEFAULT_TIMEOUT_MS ? RECORDS_TIMEOUT_MS : clientMs;
-}
 var TIMEOUTS = {
   spillOpen: (ms) => ms,
   spillFind: (ms) => ms,
-  spillAppend: recordsTimeoutMs,
-  spillFetch: recordsTimeoutMs,
+  spillAppend: (ms, isDefault) => isDefault ? RECORDS_TIMEOUT_MS : ms,
+  spillFetch: (ms, isDefault) => isDefault ? RECORDS_TIMEOUT_MS : ms,
   spillFree: (ms) => ms,
   openStream: (ms) => ms,
   writeStream: (ms) => ms + STREAM_WAIT_MS,
   readStream: (ms) => ms + STREAM_WAIT_MS,
-  awaitStreams: (ms) => Math.min(ms + STREAM_WAIT_MS, AWAIT_STREAMS_TIMEOUT_MS),
+  awaitStreams: (ms) => ms + STREAM_WAIT_MS,
   closeStream: (ms) => Math.min(ms, CLOSE_STREAM_TIMEOUT_MS)
 };
-function transferCallsOf(calls, clientTimeoutMs, shutdown, logger) {
-  const { clock } = calls.runtime;
-  return {
-    clock,
-    logger,
-    shutdown,
-    async call(name, request, { spentMs = 0, ...options } = {}) {
-      if (shutdown.aborted)
-        return await rejectAfterTurn(clock, shutdown.reason);
-      const method = HedgerowService.method[name];
-      const minMs = Math.min(clientTimeoutMs, MIN_READ_TIMEOUT_MS);
-      const timeoutMs = TIMEOUTS[name](Math.max(minMs, clientTimeoutMs - spentMs));
+function transferCallsOf(options) {
+  const { calls, warner, shutdown, hasDefaultTimeout } = options;
+  const { clock, random } = calls.runtime;
+  const recordCalls = calls.with({ retriesOverloaded: false });
+  const callBy = async (by, name, request, given) => {
+    if (shutdown.aborted)
+      return await rejectAfterTurn(clock, shutdown.reason);
+    const method = HedgerowService.method[name];
+    const timeoutMs = TIMEOUTS[name](options.timeoutMs, hasDefaultTimeout);
+    try {
+      return await by.unary(method, request, { timeoutMs, ...given });
+    } catch (error) {
+      const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
+      throw isUnknown ? olderNodeError(name, error) : withFix(error);
+    }
+  };
+  const moveRecords = async (name, request, given) => {
+    for (let refusals = 0;; refusals++) {
       try {
-        return await calls.unary(method, request, { timeoutMs, ...options });
+        return await callBy(recordCalls, name, request, given);
       } catch (error) {
-        const isUnknown = HedgerowError.is(error) && isUnknownMethod(error);
-        throw isUnknown ? olderNodeError(name, error) : withFix(error);
+        if (!HedgerowError.is(error, "overloaded"))
+          throw error;
+        await callBy(calls, "spillFind", { store: request.handle }, given).catch(() => {});
+        const { signal, leave } = anySignal(given?.signal ?? shutdown, shutdown);
+        const pauseMs = retryPauseMs(random, options.nodes, refusals, error);
+        await sleep(clock, pauseMs, signal).catch(() => {});
+        leave();
       }
     }
+  };
+  return {
+    clock,
+    warner,
+    shutdown,
+    call: (name, request, given) => name === "spillAppend" || name === "spillFetch" ? moveRecords(name, request, given) : callBy(calls, name, request, given)
   };
 }
 function isUnknownMethod({ code, message, cause }) {
@@ -10417,6 +10643,7 @@ function olderNodeError(name, cause) {
 }
 
 // src/client/cluster/client-messages.ts
+var import_wkt12 = require("@bufbuild/protobuf/wkt");
 var utf86 = new TextEncoder;
 
 class ClientMessages {
@@ -10429,7 +10656,12 @@ class ClientMessages {
   }
   async sendToOwner(key, data, options) {
     const request = { key, data: bytesOf3(data), callers: this.options.callers() };
-    return (await this.options.client.sendToOwner(request, callOf(options))).data;
+    const { client } = this.options;
+    const callId = callIdOf(options);
+    if (callId === undefined)
+      return (await client.sendToOwner(request, callOf(options))).data;
+    const once = { ...request, id: callId.id, idTtl: import_wkt12.durationFromMs(callId.ttlMs) };
+    return (await client.sendToOwnerOnce(once, callOf(options))).data;
   }
   async broadcast(data, options) {
     const replies = [];
@@ -10776,7 +11008,7 @@ function numberOf(text) {
 }
 
 // src/client/cluster/schedule-loop.ts
-var import_wkt12 = require("@bufbuild/protobuf/wkt");
+var import_wkt13 = require("@bufbuild/protobuf/wkt");
 var POLL_TIMEOUT_MS = 25000;
 var CALL_TIMEOUT_MS = 1e4;
 var RETRY_MS3 = 1000;
@@ -10836,7 +11068,7 @@ class ScheduleLoop {
     try {
       const { clock, random, client, holding, signal, rules, cron, timeZone, worker, onOverruled } = this.options;
       const { name, attempts, retries, catchUp } = rules;
-      const timeout = rules.timeoutMs === null ? undefined : import_wkt12.durationFromMs(rules.timeoutMs);
+      const timeout = rules.timeoutMs === null ? undefined : import_wkt13.durationFromMs(rules.timeoutMs);
       const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
       const waitId = random.id();
       const request = { ...schedule, ...waiting, worker, waitId, declared: this.#declared };
@@ -11307,7 +11539,15 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     worker,
     processZone
   });
-  const transfers = transferCallsOf(calls, timeoutMs, shutdown, logger);
+  const hasDefaultTimeout = options.timeoutMs === undefined;
+  const transfers = transferCallsOf({
+    calls,
+    nodes: urls.length,
+    timeoutMs,
+    hasDefaultTimeout,
+    shutdown,
+    warner
+  });
   const spillWriters = new OpenWriters(logger);
   return {
     runtime,
@@ -11420,7 +11660,7 @@ class RemoteCluster {
     return this.parts.messages.send(data, options);
   });
   sendToOwner = (key, data, options) => this.call(() => {
-    checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
+    checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.sendToOwner);
     return this.parts.messages.sendToOwner(key, data, options);
   });
   actor = (declaration, id) => actorHandle(this, { clock: this.parts.runtime.clock, logger: this.parts.logger }, declaration, id);
@@ -11902,6 +12142,9 @@ function ignoredOptionOf(node, steps, handlesStreams) {
     return null;
   if (node.runsSteps !== true)
     return "the node is older than 0.6.0, and runs no keyStates";
+  const hasNames = steps.prefixes.some((prefix) => steps.namedAlarms(prefix) !== undefined);
+  if (hasNames && node.runsNamedAlarms !== true)
+    return "the node is older than 0.8.0, and runs no named alarms";
   if (node.checksStateVersions === true)
     return null;
   if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))
@@ -11914,12 +12157,18 @@ function stateHandlersOf(steps) {
   const handlers = steps.prefixes.map((prefix) => {
     const version = steps.versionOf(prefix) ?? 1;
     const timeoutMs = steps.alarmTimeoutMs(prefix);
+    const named = Array.from(steps.namedAlarms(prefix) ?? [], ([name, { attempts, ...times }]) => ({
+      name,
+      ...attempts !== Infinity && { attempts },
+      ...times
+    }));
     return {
       prefix,
       handlesAlarm: timeoutMs !== null,
       alarmTimeoutMs: timeoutMs ?? 0,
       version: version === 1 ? 0 : version,
-      maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0
+      maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
+      ...named.length > 0 && { namedAlarms: { handlers: named } }
     };
   });
   return { handlers };
@@ -11938,7 +12187,7 @@ function withOlderReleaseFix(error) {
 }
 
 // src/client/attach/grant-table.ts
-var import_wkt13 = require("@bufbuild/protobuf/wkt");
+var import_wkt14 = require("@bufbuild/protobuf/wkt");
 
 // src/client/attach/client-grant.ts
 var LEADERSHIP = -1;
@@ -12126,7 +12375,7 @@ function tokensOf(grants) {
   return grants?.leaderToken ? tokens.set(LEADERSHIP, grants.leaderToken) : tokens;
 }
 function leaseMsOf(duration) {
-  return duration === undefined ? 0 : import_wkt13.durationMs(duration);
+  return duration === undefined ? 0 : import_wkt14.durationMs(duration);
 }
 
 // src/client/attach/attachment-renewer.ts
@@ -12456,7 +12705,8 @@ class ClientAttachment {
 }
 
 // src/client/attach/delivery-runner.ts
-var import_wkt14 = require("@bufbuild/protobuf/wkt");
+var import_protobuf16 = require("@bufbuild/protobuf");
+var import_wkt15 = require("@bufbuild/protobuf/wkt");
 
 // src/observe/program-sdk.ts
 var REGISTRY = Symbol.for("opentelemetry.js.api.1");
@@ -12671,7 +12921,12 @@ class DeliveryRunner {
     const { kind, key, id, step, stream } = delivery;
     const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
     const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
-    const fields = { handler: stepHandler ?? names[kind], ...key && { key }, id };
+    const fields = {
+      handler: stepHandler ?? names[kind],
+      ...key && { key },
+      ...step?.alarmName && { alarm: step.alarmName },
+      id
+    };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
   async #turnOf(key, operation) {
@@ -12690,15 +12945,37 @@ function isWanted({ delivery: { kind, step, stream }, operation }) {
   const { timeoutMs } = operation;
   return step?.isAlarm !== true || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs);
 }
-function stepRequestOf({ prefix, state, isAlarm, alarmTime, timeMs }, data) {
-  const alarmAt = alarmTime === undefined ? null : import_wkt14.timestampMs(alarmTime);
-  return { prefix, state: state ?? null, data: isAlarm ? null : data, alarmAt, timeMs };
+function stepRequestOf({ prefix, state, isAlarm, alarmName, alarmTime, namedAlarms, timeMs }, data) {
+  const alarmAt = alarmTime === undefined ? null : import_wkt15.timestampMs(alarmTime);
+  const namedAlarmTimes = namedAlarms && new Map(namedAlarms.times.map(({ name, atMs }) => [name, atMs]));
+  return {
+    prefix,
+    state: state ?? null,
+    data: isAlarm ? null : data,
+    alarmName,
+    alarmAt,
+    namedAlarmTimes,
+    timeMs
+  };
 }
-function stepResult({ grant, operation, maxReplyBytes }, { reply, state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false }) {
+function stepResult({ grant, operation, maxReplyBytes }, outcome) {
   const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
   if (reason !== null)
     return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
-  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, delete: deletes };
+  const {
+    reply,
+    state,
+    alarmInMs,
+    alarmAtMs,
+    cancelAlarm = false,
+    delete: deletes = false
+  } = outcome;
+  const changes = outcome.namedAlarms?.map((each) => ({
+    ...each,
+    cancelAlarm: each.cancelAlarm ?? false
+  }));
+  const namedAlarms = changes && import_protobuf16.create(NamedAlarmChangesSchema, { changes });
+  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
   return { ...replyResult(reply, maxReplyBytes), change };
 }
 function replyResult(value, maxBytes) {
@@ -13215,14 +13492,14 @@ function noFailures() {
 }
 
 // src/client/attach/attachment-calls.ts
-var import_protobuf16 = require("@bufbuild/protobuf");
+var import_protobuf17 = require("@bufbuild/protobuf");
 function attachmentCallsOf(repeating, shortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf16.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf17.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
@@ -13371,7 +13648,7 @@ function handlersWithNode(handlers, node, { runtime: { clock }, logger, transfer
 
 // src/client/attach/result-shortcut.ts
 var import_node_net = require("node:net");
-var import_protobuf17 = require("@bufbuild/protobuf");
+var import_protobuf18 = require("@bufbuild/protobuf");
 var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
 var SUCCESS = [
   `\r
@@ -13395,8 +13672,8 @@ content-type: application/proto\r
 `;
   const idle = [];
   return async (given, { timeoutMs, signal }) => {
-    const request = import_protobuf17.create(FinishDeliveriesRequestSchema, given);
-    const body = import_protobuf17.toBinary(FinishDeliveriesRequestSchema, request);
+    const request = import_protobuf18.create(FinishDeliveriesRequestSchema, given);
+    const body = import_protobuf18.toBinary(FinishDeliveriesRequestSchema, request);
     let head = `${start}hedgerow-attachment: ${request.attachment}\r
 `;
     for (const [name, value] of await headers())
@@ -13457,7 +13734,7 @@ connection: close\r
 // src/client/transport/node-http.ts
 var import_node_http = require("node:http");
 var import_node_https = require("node:https");
-var import_connect9 = require("@connectrpc/connect");
+var import_connect10 = require("@connectrpc/connect");
 var import_connect_node = require("@connectrpc/connect-node");
 
 // src/client/transport/node-http2-connection.ts
@@ -14023,7 +14300,7 @@ function headersOf(header) {
   return headers;
 }
 function reasonOf2(thrown) {
-  if (!(thrown instanceof import_connect9.ConnectError))
+  if (!(thrown instanceof import_connect10.ConnectError))
     return thrown;
   return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
 }
@@ -14054,4 +14331,4 @@ var NODE = {
 var connect4 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
 var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
 // Annotate the CommonJS export names for ESM import in node:
-0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AddStatePrefixRequestSchema: null, AddStatePrefixResponseSchema: null, AlarmCountsRequestSchema: null, AlarmCountsResponseSchema: null, AlarmPhase: null, AlarmPhaseSchema: null, AlarmStatusSchema: null, AlarmsRequestSchema: null, AlarmsResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, AwaitStreamsRequestSchema: null, AwaitStreamsResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, ByteBatchSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ChangeFeedRequestSchema: null, ChangeFeedResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, CloseStreamRequestSchema: null, CloseStreamResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveredStreamSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FeedFailureSchema: null, FeedItemSchema: null, FeedItemsOpenedSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HandlerGapSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, Integer: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, LateAlarmCauseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OpenStreamRequestSchema: null, OpenStreamResponseSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, PrefixAlarmsSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PublishRequestSchema: null, PublishResponseSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, ReadStreamRequestSchema: null, ReadStreamResponseSchema: null, Rejected: null, RejectionSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RemoveStatePrefixRequestSchema: null, RemoveStatePrefixResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RetryAlarmsRequestSchema: null, RetryAlarmsResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillAppendRequestSchema: null, SpillAppendResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillFetchRequestSchema: null, SpillFetchResponseSchema: null, SpillFindRequestSchema: null, SpillFindResponseSchema: null, SpillFreeRequestSchema: null, SpillFreeResponseSchema: null, SpillLimitsSchema: null, SpillOpenRequestSchema: null, SpillOpenResponseSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StateHandlerSchema: null, StateHandlersSchema: null, StatePrefixesRequestSchema: null, StatePrefixesResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepChangeSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StepInputSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamMembersSchema: null, StreamPartSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, SubscribeRequestSchema: null, SubscribeResponseSchema: null, TaskFailuresSchema: null, TopicMessageSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchFeedRequestSchema: null, WatchFeedResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, WriteStreamRequestSchema: null, WriteStreamResponseSchema: null, actor: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, keyState: null, method: null, silentLogger: null, textOf: null });
+0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AddStatePrefixRequestSchema: null, AddStatePrefixResponseSchema: null, AlarmCountsRequestSchema: null, AlarmCountsResponseSchema: null, AlarmPhase: null, AlarmPhaseSchema: null, AlarmStatusSchema: null, AlarmsRequestSchema: null, AlarmsResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, AwaitStreamsRequestSchema: null, AwaitStreamsResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, ByteBatchSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ChangeFeedRequestSchema: null, ChangeFeedResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, CloseStreamRequestSchema: null, CloseStreamResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveredStreamSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FeedFailureSchema: null, FeedItemSchema: null, FeedItemsOpenedSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HandlerGapSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, Integer: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, LateAlarmCauseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NamedAlarmChangeSchema: null, NamedAlarmChangesSchema: null, NamedAlarmHandlerSchema: null, NamedAlarmHandlersSchema: null, NamedAlarmTimeSchema: null, NamedAlarmTimesSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OpenStreamRequestSchema: null, OpenStreamResponseSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, PrefixAlarmsSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PublishRequestSchema: null, PublishResponseSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, ReadStreamRequestSchema: null, ReadStreamResponseSchema: null, Rejected: null, RejectionSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RemoveStatePrefixRequestSchema: null, RemoveStatePrefixResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RetryAlarmsRequestSchema: null, RetryAlarmsResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerOnceRequestSchema: null, SendToOwnerOnceResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillAppendRequestSchema: null, SpillAppendResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillFetchRequestSchema: null, SpillFetchResponseSchema: null, SpillFindRequestSchema: null, SpillFindResponseSchema: null, SpillFreeRequestSchema: null, SpillFreeResponseSchema: null, SpillLimitsSchema: null, SpillOpenRequestSchema: null, SpillOpenResponseSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StateHandlerSchema: null, StateHandlersSchema: null, StatePrefixesRequestSchema: null, StatePrefixesResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepChangeSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StepInputSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamMembersSchema: null, StreamPartSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, SubscribeRequestSchema: null, SubscribeResponseSchema: null, TaskFailuresSchema: null, TopicMessageSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchFeedRequestSchema: null, WatchFeedResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, WriteStreamRequestSchema: null, WriteStreamResponseSchema: null, actor: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, keyState: null, method: null, silentLogger: null, textOf: null });

@@ -216,6 +216,71 @@ type Inputs<Parameters extends readonly unknown[]> = {
     -readonly [Index in keyof Parameters]: ValueOf<Parameters[Index], "input">;
 };
 
+/** Text is sent as UTF-8. */
+type Bytes = Uint8Array | string;
+/** Handles one message and returns the reply, at most 4 MiB. */
+type MessageHandler = (data: Uint8Array, context: MessageContext) => Bytes | undefined | Promise<Bytes | undefined>;
+interface MessageContext {
+    /** Aborts when the sender stops waiting, and when the node stops. */
+    readonly signal: AbortSignal;
+    /** Milliseconds until the sender's timeout. */
+    readonly timeoutMs: number;
+    /** Id of the message. All attempts of `sendToLeader` and all members of a broadcast see the same id. */
+    readonly id: string;
+    /**
+     * Number of the attempt, starting at 1. If it is greater, a handler on this or another node may have seen the message
+     * before.
+     */
+    readonly attempt: number;
+    /** Address of the sending node. */
+    readonly from: string;
+}
+interface BroadcastOptions extends CallOptions {
+    readonly skipSelf?: boolean | undefined;
+    /** Addresses of the receivers. Unknown addresses are ignored. Default: all members. */
+    readonly onlySendTo?: readonly string[] | undefined;
+}
+type BroadcastReply = {
+    readonly node: string;
+    readonly data: Uint8Array;
+} | {
+    readonly node: string;
+    readonly error: Error;
+};
+/** Messages of at most 4 MiB each. Do not reuse a buffer before the next message is requested. */
+type StreamInput = AsyncIterable<Bytes> | Iterable<Bytes>;
+interface StreamOptions extends CallOptions {
+    /** Data for the handler, at most 16 KiB. The node adds an `id` if there is none. */
+    readonly metadata?: Readonly<Record<string, string>> | undefined;
+}
+interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
+}
+/**
+ * Handles one stream. `messages` ends when the caller has sent all messages, and throws when the stream fails. The
+ * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
+ * this stream.
+ */
+type StreamHandler<Context = StreamContext> = (messages: AsyncIterableIterator<Uint8Array>, context: Context) => StreamInput | undefined | Promise<StreamInput | undefined>;
+interface StreamContext {
+    /** The `id` of the metadata. */
+    readonly id: string;
+    readonly metadata: Readonly<Record<string, string>>;
+    /** Address of the node that opened the stream. */
+    readonly from: string;
+    /** Aborts when the stream has ended, for any reason. */
+    readonly signal: AbortSignal;
+}
+/** Options of `sendToOwner`, and of an actor's calls. */
+interface SendToOwnerOptions extends CallOptions {
+    /**
+     * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
+     * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later.
+     */
+    readonly id?: string | undefined;
+    /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
+    readonly idTtl?: string | number | undefined;
+}
+
 /** The names of an actor's handle, and those that JavaScript gives a meaning. No method can have them. */
 type ReservedMethodName = "key" | "state" | "watch" | "with" | "then" | "toJSON" | "onAlarm" | "constructor" | "toString" | "valueOf" | "__proto__";
 /** The part of an actor that its callers need. */
@@ -239,12 +304,13 @@ interface ActorKey<State, Methods> {
     /** The actor's prefix and id. */
     readonly key: string;
     /**
-     * Returns the actor's methods with a timeout or a signal for each call.
+     * Returns the actor's methods with a timeout or a signal for each call, or with the id of one call.
      *
      * @example
      * await cluster.actor(Counter, "7").with({ timeoutMs: 2_000 }).add(1);
+     * await cluster.actor(Counter, "7").with({ id: "event-1" }).add(1); // adds once, however often it is called
      */
-    with(options: CallOptions): ActorCalls<Methods>;
+    with(options: SendToOwnerOptions): ActorCalls<Methods>;
     /**
      * Reads the stored state without a step; the initial state if the key is absent or deleted. Throws `no_handler` for a
      * state of a newer version, `handler_failed` for one that does not fit, and the errors of `getEntry`.
@@ -421,61 +487,6 @@ interface ObserveOptions {
      * attached yet gets that call with its first list of members. Default false.
      */
     readonly initial?: boolean | undefined;
-}
-
-/** Text is sent as UTF-8. */
-type Bytes = Uint8Array | string;
-/** Handles one message and returns the reply, at most 4 MiB. */
-type MessageHandler = (data: Uint8Array, context: MessageContext) => Bytes | undefined | Promise<Bytes | undefined>;
-interface MessageContext {
-    /** Aborts when the sender stops waiting, and when the node stops. */
-    readonly signal: AbortSignal;
-    /** Milliseconds until the sender's timeout. */
-    readonly timeoutMs: number;
-    /** Id of the message. All attempts of `sendToLeader` and all members of a broadcast see the same id. */
-    readonly id: string;
-    /**
-     * Number of the attempt, starting at 1. If it is greater, a handler on this or another node may have seen the message
-     * before.
-     */
-    readonly attempt: number;
-    /** Address of the sending node. */
-    readonly from: string;
-}
-interface BroadcastOptions extends CallOptions {
-    readonly skipSelf?: boolean | undefined;
-    /** Addresses of the receivers. Unknown addresses are ignored. Default: all members. */
-    readonly onlySendTo?: readonly string[] | undefined;
-}
-type BroadcastReply = {
-    readonly node: string;
-    readonly data: Uint8Array;
-} | {
-    readonly node: string;
-    readonly error: Error;
-};
-/** Messages of at most 4 MiB each. Do not reuse a buffer before the next message is requested. */
-type StreamInput = AsyncIterable<Bytes> | Iterable<Bytes>;
-interface StreamOptions extends CallOptions {
-    /** Data for the handler, at most 16 KiB. The node adds an `id` if there is none. */
-    readonly metadata?: Readonly<Record<string, string>> | undefined;
-}
-interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
-}
-/**
- * Handles one stream. `messages` ends when the caller has sent all messages, and throws when the stream fails. The
- * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
- * this stream.
- */
-type StreamHandler<Context = StreamContext> = (messages: AsyncIterableIterator<Uint8Array>, context: Context) => StreamInput | undefined | Promise<StreamInput | undefined>;
-interface StreamContext {
-    /** The `id` of the metadata. */
-    readonly id: string;
-    readonly metadata: Readonly<Record<string, string>>;
-    /** Address of the node that opened the stream. */
-    readonly from: string;
-    /** Aborts when the stream has ended, for any reason. */
-    readonly signal: AbortSignal;
 }
 
 /** An element of a subscription: a message, or a gap. */
@@ -672,7 +683,7 @@ interface ErrorExtras {
     readonly retryDelayMs?: number | undefined;
     /** For `conflict` of a conditional put: the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
-    /** For `conflict`, and for a key that the store cannot write: the affected key. */
+    /** For `conflict`, and for a key that the store cannot write: that key. For `forbidden`: the name that the scope lacks. */
     readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords$1 | undefined;
@@ -1102,15 +1113,15 @@ interface Cluster extends AsyncDisposable {
      */
     send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;
     /**
-     * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Never
-     * delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
+     * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Without an `id`,
+     * never delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
      * timeout: twice the lease, minimum 10 s.
      *
      * @example
      * const reply = await cluster.sendToOwner("document-1", "a new line");
      * console.log(textOf(reply));
      */
-    sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+    sendToOwner(key: string, data: Bytes, options?: SendToOwnerOptions): Promise<Uint8Array>;
     /**
      * Returns the handle of the actor with this id: its methods, its state and a watch. Needs no I/O. The calls go to the
      * key's owner, which has the declaration in its option `actors`. Throws `invalid_argument` and `too_large`.
@@ -1481,23 +1492,37 @@ type KeyContext<Node = ClusterMember> = OwnedKey & HandlerContext<Node>;
 /** The handlers of states, by the prefix of their keys. */
 type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Node>>>;
 /**
- * The handlers for the keys under one prefix. Each key has one state and one alarm. A handler changes `state` in place.
- * The node stores the state and the alarm together before it replies. If the handler throws, nothing changes.
+ * The handlers for the keys under one prefix. Each key has a state and alarms. A handler changes `state` in place.
+ * The node stores the state and the alarms together before it replies. If the handler throws, nothing changes.
  */
-interface KeyState<State extends object, Node = ClusterMember> {
+interface KeyState<State extends object, Node = ClusterMember, AlarmName extends string = string> {
     /**
      * The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. All keys of a
      * process get the same values, so make ids and times in a step.
      */
     readonly initial: State;
     /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
-    readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node>) => HandlerReply | Promise<HandlerReply>;
+    readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node, NoInfer<AlarmName>>) => HandlerReply | Promise<HandlerReply>;
     /** Handles the key's alarm, at least once. After a throw it runs again, up to 10 attempts in all. */
-    readonly onAlarm?: ((state: State, step: KeyStep<Node>) => unknown) | undefined;
+    readonly onAlarm?: AlarmHandler<State, Node, NoInfer<AlarmName>> | undefined;
+    /**
+     * Up to 16 further alarms of each key, each with its own time and attempts. A name has up to 64 letters, digits, `_` and
+     * `-`, and begins with a letter. Needs nodes of 0.8.0 or later.
+     *
+     * @example
+     * keyState({
+     *   initial: { months: 0 },
+     *   onMessage: (_plan, _data, step) => step.setAlarm(60_000, "renew"),
+     *   alarms: { renew: { longestPauseMs: 3_600_000, run: (plan) => plan.months++ } },
+     * });
+     */
+    readonly alarms?: {
+        readonly [Name in AlarmName]: AlarmHandler<NoInfer<State>, Node, NoInfer<AlarmName>> | NamedAlarm<NoInfer<State>, Node, NoInfer<AlarmName>>;
+    } | undefined;
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
     /**
-     * Maximum calls of `onAlarm` that run at once in this process, from 1 to 192. Default 192.
+     * Maximum alarm handlers that run at once in this process, from 1 to 192. Default 192.
      * If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
      */
     readonly maxConcurrentAlarms?: number | undefined;
@@ -1521,11 +1546,25 @@ interface KeyState<State extends object, Node = ClusterMember> {
      */
     readonly migrate?: ((json: Record<string, any>, from: number) => object) | undefined;
 }
+/** Handles an alarm, at least once. After a throw nothing is stored, and the alarm is retried. */
+type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string> = (state: State, step: KeyStep<Node, AlarmName>) => unknown;
+/** A named alarm with its retry policy. The policy is not stored, so a rollout changes it for pending alarms too. */
+interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = string> {
+    readonly run: AlarmHandler<State, Node, AlarmName>;
+    /** Attempts in all, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on. */
+    readonly attempts?: number | undefined;
+    /** Milliseconds after the first failed attempt. The pause doubles, and has a random part of up to a half. Default 1,000. */
+    readonly firstPauseMs?: number | undefined;
+    /** Maximum of that pause. Default: 10 minutes, or `firstPauseMs` if that is longer. */
+    readonly longestPauseMs?: number | undefined;
+    /** Milliseconds after which the step's signal aborts, and the attempt has failed. Default 30,000. */
+    readonly timeoutMs?: number | undefined;
+}
 /**
  * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
  * once the handler has ended.
  */
-interface KeyStep<Node = ClusterMember> {
+interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
     readonly key: string;
     /** Number of the attempt of this message or alarm, from 1. */
     readonly attempt: number;
@@ -1538,29 +1577,37 @@ interface KeyStep<Node = ClusterMember> {
     /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
     readonly node: Node;
     /**
-     * Calls `onAlarm` in `delayMs` milliseconds, in place of a pending alarm. Throws `invalid_argument` without `onAlarm`.
+     * Time of the named alarm that was pending when the step began; null if there was none, and in its own handler.
+     *
+     * @example
+     * if (step.alarmTimeOf("renew") === null) step.setAlarm(60_000, "renew");
+     */
+    alarmTimeOf(name: AlarmName): Date | null;
+    /**
+     * Calls `onAlarm`, or the handler of `name`, in `delayMs` milliseconds, in place of that alarm's pending time. Throws
+     * `invalid_argument` without such a handler.
      *
      * @example
      * step.setAlarm(20_000);
      */
-    setAlarm(delayMs: number): void;
+    setAlarm(delayMs: number, name?: AlarmName): void;
     /**
-     * Calls `onAlarm` at `time`, in place of a pending alarm; at once if the time has passed. Throws `invalid_argument`
-     * without `onAlarm`, for an invalid Date, and for one over 50 years ahead.
+     * Like `setAlarm`, for a point in time; at once if the time has passed. Also throws `invalid_argument` for an invalid
+     * Date, and for one over 50 years ahead.
      *
      * @example
      * step.setAlarmAt(new Date("2030-01-01T00:00:00Z"));
      */
-    setAlarmAt(time: Date): void;
+    setAlarmAt(time: Date, name?: AlarmName): void;
     /**
-     * Removes the key's alarm.
+     * Removes the alarm of `onAlarm`, or that of `name`.
      *
      * @example
      * step.cancelAlarm();
      */
-    cancelAlarm(): void;
+    cancelAlarm(name?: AlarmName): void;
     /**
-     * Deletes the key's state and alarm. The next message begins with the initial state.
+     * Deletes the key's state and alarms. The next message begins with the initial state.
      *
      * @example
      * step.delete();
@@ -1572,8 +1619,8 @@ interface KeyStep<Node = ClusterMember> {
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
  * state before it checks the calls of `method`.
  */
-type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>> = {
-    (state: State, step: KeyStep, ...args: MethodArguments<Parameters>): Result;
+type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>, AlarmName extends string = string> = {
+    (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>): Result;
     readonly parameters: Parameters;
     readonly result?: ActorParameter | undefined;
     /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
@@ -1582,15 +1629,15 @@ type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Re
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
 /** The methods of an actor, by name. */
-interface ActorMethods<State> {
+interface ActorMethods<State, AlarmName extends string = string> {
     readonly [name: string]: {
-        (state: State, step: KeyStep, ...args: any): unknown;
+        (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
         readonly result?: ActorParameter | undefined;
     };
 }
-/** A kind of actor, as `actor` declares it. Each id has one state and one alarm, and runs one method at a time. */
-interface Actor<State extends object, Methods = ActorMethods<State>> extends Omit<KeyState<State>, "onMessage"> {
+/** A kind of actor, as `actor` declares it. Each id has a state and alarms, and runs one method at a time. */
+interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
     /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
     readonly prefix: string;
     /** The methods that callers can use, each declared with `method`. */
@@ -2021,7 +2068,7 @@ type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Param
  * });
  * await attach("http://127.0.0.1:9090", { actors: [Counter] });
  */
-declare function actor<State extends object, Methods extends ActorMethods<State> & WithoutReservedNames>(declaration: Actor<State, Methods> & JsonState<State>): Actor<State, Methods>;
+declare function actor<State extends object, Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
@@ -2038,7 +2085,7 @@ declare function actor<State extends object, Methods extends ActorMethods<State>
  *   methods: { add: method([String], (guests, _step, name) => guests.names.push(name)) },
  * });
  */
-declare function method<State, const Parameters extends readonly ActorParameter[], Result>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result>;
+declare function method<State, const Parameters extends readonly ActorParameter[], Result, AlarmName extends string = string>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName>;
 /**
  * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
  * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
@@ -2047,14 +2094,14 @@ declare function method<State, const Parameters extends readonly ActorParameter[
  * @example
  * const count = method([], Integer, (guests: { names: string[] }) => guests.names.length);
  */
-declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">>;
+declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter, AlarmName extends string = string>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">, AlarmName>;
 /**
  * Declares a method without parameters.
  *
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
-declare function method<State, Result>(run: ((state: State, step: KeyStep) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result>;
+declare function method<State, Result, AlarmName extends string = string>(run: ((state: State, step: KeyStep<ClusterMember, AlarmName>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName>;
 
 /** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
 type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
@@ -2096,7 +2143,7 @@ declare const Integer: ParameterSchema<number>;
  *   onAlarm: (_counter, step) => step.delete(),
  * });
  */
-declare function keyState<State extends object, Node = ClusterMember>(handlers: KeyState<State, Node>): KeyState<State, Node>;
+declare function keyState<State extends object, Node = ClusterMember, AlarmName extends string = string>(handlers: KeyState<State, Node, AlarmName>): KeyState<State, Node>;
 
 /**
  * Describes the file hedgerow/v1/hedgerow.proto.
@@ -2223,6 +2270,13 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      * @generated from field: repeated hedgerow.v1.HandlerGap handler_gaps = 13;
      */
     handlerGaps: HandlerGap[];
+    /**
+     * Name of the scope of the caller's token; absent if it has none. With a scope, the response has no `token`, `cluster`,
+     * `attach` and `handler_gaps`, and its `settings` have only the lease.
+     *
+     * @generated from field: optional string scope = 14;
+     */
+    scope?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StatusResponse.
@@ -2510,6 +2564,19 @@ type NodeCondition = Message<"hedgerow.v1.NodeCondition"> & {
      * @generated from field: hedgerow.v1.NodeRole role = 8;
      */
     role?: NodeRole | undefined;
+    /**
+     * Reason why the node's token file is invalid, so its previous tokens stay in use. Empty if it is valid, and on nodes
+     * before 0.8.0.
+     *
+     * @generated from field: string token_problem = 9;
+     */
+    tokenProblem: string;
+    /**
+     * Number of the scopes among the node's client tokens.
+     *
+     * @generated from field: uint32 scopes = 10;
+     */
+    scopes: number;
 };
 /**
  * Describes the message hedgerow.v1.NodeCondition.
@@ -3516,6 +3583,58 @@ type SendToOwnerResponse = Message<"hedgerow.v1.SendToOwnerResponse"> & {
  * Use `create(SendToOwnerResponseSchema)` to create a new message.
  */
 declare const SendToOwnerResponseSchema: GenMessage<SendToOwnerResponse>;
+/**
+ * @generated from message hedgerow.v1.SendToOwnerOnceRequest
+ */
+type SendToOwnerOnceRequest = Message<"hedgerow.v1.SendToOwnerOnceRequest"> & {
+    /**
+     * As in SendToOwnerRequest.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * @generated from field: bytes data = 2;
+     */
+    data: Uint8Array;
+    /**
+     * @generated from field: optional string callers = 3;
+     */
+    callers?: string | undefined;
+    /**
+     * The call's id, of 1 to 256 bytes. It belongs to the key.
+     *
+     * @generated from field: string id = 4;
+     */
+    id: string;
+    /**
+     * How long the result is kept, from 1 s to 3,650 days. Absent: a day.
+     *
+     * @generated from field: google.protobuf.Duration id_ttl = 5;
+     */
+    idTtl?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.SendToOwnerOnceRequest.
+ * Use `create(SendToOwnerOnceRequestSchema)` to create a new message.
+ */
+declare const SendToOwnerOnceRequestSchema: GenMessage<SendToOwnerOnceRequest>;
+/**
+ * @generated from message hedgerow.v1.SendToOwnerOnceResponse
+ */
+type SendToOwnerOnceResponse = Message<"hedgerow.v1.SendToOwnerOnceResponse"> & {
+    /**
+     * The handler's reply to the first call with this id.
+     *
+     * @generated from field: bytes data = 1;
+     */
+    data: Uint8Array;
+};
+/**
+ * Describes the message hedgerow.v1.SendToOwnerOnceResponse.
+ * Use `create(SendToOwnerOnceResponseSchema)` to create a new message.
+ */
+declare const SendToOwnerOnceResponseSchema: GenMessage<SendToOwnerOnceResponse>;
 /**
  * @generated from message hedgerow.v1.BroadcastRequest
  */
@@ -5471,7 +5590,7 @@ type PrefixAlarms = Message<"hedgerow.v1.PrefixAlarms"> & {
      */
     late: number;
     /**
-     * Number of alarms that ring no more until RetryAlarms.
+     * Number of alarms in ALARM_PHASE_FAILED.
      *
      * @generated from field: uint32 failed = 4;
      */
@@ -5483,6 +5602,12 @@ type PrefixAlarms = Message<"hedgerow.v1.PrefixAlarms"> & {
      * @generated from field: repeated hedgerow.v1.LateAlarmCause late_causes = 5;
      */
     lateCauses: LateAlarmCause[];
+    /**
+     * Number of pending alarms that have failed twice or more. Absent from a leader before 0.8.0.
+     *
+     * @generated from field: optional uint32 retrying = 6;
+     */
+    retrying?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.PrefixAlarms.
@@ -5546,11 +5671,17 @@ type AlarmsRequest = Message<"hedgerow.v1.AlarmsRequest"> & {
      */
     after: string;
     /**
-     * Maximum alarms in the response, at most 1,000. 0: 100.
+     * Maximum alarms in the response, at most 1,000. 0: 100. A page exceeds it by the further alarms of its last key.
      *
      * @generated from field: uint32 limit = 4;
      */
     limit: number;
+    /**
+     * True selects the retrying alarms too, or only these if `phases` is empty. A node before 0.8.0 ignores it.
+     *
+     * @generated from field: optional bool retrying = 5;
+     */
+    retrying?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AlarmsRequest.
@@ -5580,7 +5711,7 @@ type AlarmsResponse = Message<"hedgerow.v1.AlarmsResponse"> & {
  */
 declare const AlarmsResponseSchema: GenMessage<AlarmsResponse>;
 /**
- * The alarm of one key.
+ * One alarm of a key.
  *
  * @generated from message hedgerow.v1.AlarmStatus
  */
@@ -5596,7 +5727,7 @@ type AlarmStatus = Message<"hedgerow.v1.AlarmStatus"> & {
      */
     phase: AlarmPhase;
     /**
-     * Time of the next attempt. Absent if the alarm has failed.
+     * Time of the next attempt. Absent if there is none.
      *
      * @generated from field: google.protobuf.Timestamp time = 3;
      */
@@ -5613,6 +5744,18 @@ type AlarmStatus = Message<"hedgerow.v1.AlarmStatus"> & {
      * @generated from field: string error = 5;
      */
     error: string;
+    /**
+     * Absent or empty: the alarm without a name.
+     *
+     * @generated from field: optional string name = 6;
+     */
+    name?: string | undefined;
+    /**
+     * Whether the alarm has failed twice or more, and is not yet in ALARM_PHASE_FAILED.
+     *
+     * @generated from field: optional bool retrying = 7;
+     */
+    retrying?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AlarmStatus.
@@ -6969,12 +7112,76 @@ type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
      * @generated from field: optional uint32 max_concurrent_alarms = 5;
      */
     maxConcurrentAlarms?: number | undefined;
+    /**
+     * The handler's named alarms. They do not depend on `handles_alarm`.
+     *
+     * @generated from field: hedgerow.v1.NamedAlarmHandlers named_alarms = 6;
+     */
+    namedAlarms?: NamedAlarmHandlers | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StateHandler.
  * Use `create(StateHandlerSchema)` to create a new message.
  */
 declare const StateHandlerSchema: GenMessage<StateHandler>;
+/**
+ * @generated from message hedgerow.v1.NamedAlarmHandlers
+ */
+type NamedAlarmHandlers = Message<"hedgerow.v1.NamedAlarmHandlers"> & {
+    /**
+     * At most 16, with different names.
+     *
+     * @generated from field: repeated hedgerow.v1.NamedAlarmHandler handlers = 1;
+     */
+    handlers: NamedAlarmHandler[];
+};
+/**
+ * Describes the message hedgerow.v1.NamedAlarmHandlers.
+ * Use `create(NamedAlarmHandlersSchema)` to create a new message.
+ */
+declare const NamedAlarmHandlersSchema: GenMessage<NamedAlarmHandlers>;
+/**
+ * A named alarm with its retry policy. The node does not store the policy. Each number is from 1 to 2^31 - 1.
+ *
+ * @generated from message hedgerow.v1.NamedAlarmHandler
+ */
+type NamedAlarmHandler = Message<"hedgerow.v1.NamedAlarmHandler"> & {
+    /**
+     * Up to 64 ASCII letters, digits, `_` and `-`. It begins with a letter.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * Attempts in all, including the first. Absent: no limit.
+     *
+     * @generated from field: optional uint32 attempts = 2;
+     */
+    attempts?: number | undefined;
+    /**
+     * Milliseconds after the first failed attempt. The pause doubles. Absent: 1,000, or the longest pause if that is less.
+     *
+     * @generated from field: optional uint32 first_pause_ms = 3;
+     */
+    firstPauseMs?: number | undefined;
+    /**
+     * Maximum of the pause. Absent: 600,000, or the first pause if that is more.
+     *
+     * @generated from field: optional uint32 longest_pause_ms = 4;
+     */
+    longestPauseMs?: number | undefined;
+    /**
+     * Milliseconds after which an attempt is canceled, and counts as failed. Absent: 30,000.
+     *
+     * @generated from field: optional uint32 timeout_ms = 5;
+     */
+    timeoutMs?: number | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.NamedAlarmHandler.
+ * Use `create(NamedAlarmHandlerSchema)` to create a new message.
+ */
+declare const NamedAlarmHandlerSchema: GenMessage<NamedAlarmHandler>;
 /**
  * @generated from message hedgerow.v1.AttachResponse
  */
@@ -7045,6 +7252,12 @@ type AttachResponse = Message<"hedgerow.v1.AttachResponse"> & {
      * @generated from field: optional bool relays_streams = 11;
      */
     relaysStreams?: boolean | undefined;
+    /**
+     * True confirms StateHandler.named_alarms. A node before 0.8.0 ignores them: detach if the user declared one.
+     *
+     * @generated from field: optional bool runs_named_alarms = 12;
+     */
+    runsNamedAlarms?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AttachResponse.
@@ -7489,13 +7702,13 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      */
     state?: string | undefined;
     /**
-     * Whether the key's alarm rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+     * Whether one of the key's alarms rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
      *
      * @generated from field: bool is_alarm = 3;
      */
     isAlarm: boolean;
     /**
-     * Time of the key's pending alarm. Absent if there is none, if it has failed, and while it rings.
+     * Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it rings.
      *
      * @generated from field: google.protobuf.Timestamp alarm_time = 4;
      */
@@ -7506,12 +7719,60 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      * @generated from field: optional double time_ms = 5;
      */
     timeMs?: number | undefined;
+    /**
+     * With `is_alarm`: the name of the alarm, which the handler has declared. Absent: the alarm without a name.
+     *
+     * @generated from field: optional string alarm_name = 6;
+     */
+    alarmName?: string | undefined;
+    /**
+     * Present whenever the handler declares named alarms.
+     *
+     * @generated from field: hedgerow.v1.NamedAlarmTimes named_alarms = 7;
+     */
+    namedAlarms?: NamedAlarmTimes | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StepInput.
  * Use `create(StepInputSchema)` to create a new message.
  */
 declare const StepInputSchema: GenMessage<StepInput>;
+/**
+ * @generated from message hedgerow.v1.NamedAlarmTimes
+ */
+type NamedAlarmTimes = Message<"hedgerow.v1.NamedAlarmTimes"> & {
+    /**
+     * The key's named alarms that have a next attempt, except the one that rings.
+     *
+     * @generated from field: repeated hedgerow.v1.NamedAlarmTime times = 1;
+     */
+    times: NamedAlarmTime[];
+};
+/**
+ * Describes the message hedgerow.v1.NamedAlarmTimes.
+ * Use `create(NamedAlarmTimesSchema)` to create a new message.
+ */
+declare const NamedAlarmTimesSchema: GenMessage<NamedAlarmTimes>;
+/**
+ * @generated from message hedgerow.v1.NamedAlarmTime
+ */
+type NamedAlarmTime = Message<"hedgerow.v1.NamedAlarmTime"> & {
+    /**
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * Milliseconds since the epoch.
+     *
+     * @generated from field: double at_ms = 2;
+     */
+    atMs: number;
+};
+/**
+ * Describes the message hedgerow.v1.NamedAlarmTime.
+ * Use `create(NamedAlarmTimeSchema)` to create a new message.
+ */
+declare const NamedAlarmTimeSchema: GenMessage<NamedAlarmTime>;
 /**
  * What a step changes. The node commits all of it before the sender gets the reply.
  *
@@ -7538,7 +7799,7 @@ type StepChange = Message<"hedgerow.v1.StepChange"> & {
      */
     cancelAlarm: boolean;
     /**
-     * Deletes the state and the alarm. Excludes the other fields.
+     * Deletes the state and all alarms. Excludes the other fields.
      *
      * @generated from field: bool delete = 4;
      */
@@ -7550,12 +7811,63 @@ type StepChange = Message<"hedgerow.v1.StepChange"> & {
      * @generated from field: optional double alarm_at_ms = 5;
      */
     alarmAtMs?: number | undefined;
+    /**
+     * The changes of named alarms. The fields above concern only the alarm without a name.
+     *
+     * @generated from field: hedgerow.v1.NamedAlarmChanges named_alarms = 6;
+     */
+    namedAlarms?: NamedAlarmChanges | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StepChange.
  * Use `create(StepChangeSchema)` to create a new message.
  */
 declare const StepChangeSchema: GenMessage<StepChange>;
+/**
+ * @generated from message hedgerow.v1.NamedAlarmChanges
+ */
+type NamedAlarmChanges = Message<"hedgerow.v1.NamedAlarmChanges"> & {
+    /**
+     * At most one for each name.
+     *
+     * @generated from field: repeated hedgerow.v1.NamedAlarmChange changes = 1;
+     */
+    changes: NamedAlarmChange[];
+};
+/**
+ * Describes the message hedgerow.v1.NamedAlarmChanges.
+ * Use `create(NamedAlarmChangesSchema)` to create a new message.
+ */
+declare const NamedAlarmChangesSchema: GenMessage<NamedAlarmChanges>;
+/**
+ * Sets or cancels one named alarm, as the fields of StepChange with these names do. The step fails if it sets a name that
+ * its handler does not declare. A handler that declares a name may cancel any.
+ *
+ * @generated from message hedgerow.v1.NamedAlarmChange
+ */
+type NamedAlarmChange = Message<"hedgerow.v1.NamedAlarmChange"> & {
+    /**
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * @generated from field: optional double alarm_in_ms = 2;
+     */
+    alarmInMs?: number | undefined;
+    /**
+     * @generated from field: optional double alarm_at_ms = 3;
+     */
+    alarmAtMs?: number | undefined;
+    /**
+     * @generated from field: bool cancel_alarm = 4;
+     */
+    cancelAlarm: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.NamedAlarmChange.
+ * Use `create(NamedAlarmChangeSchema)` to create a new message.
+ */
+declare const NamedAlarmChangeSchema: GenMessage<NamedAlarmChange>;
 /**
  * A handler's refusal of a message.
  *
@@ -7795,7 +8107,8 @@ type ErrorDetail = Message<"hedgerow.v1.ErrorDetail"> & {
      */
     lost?: LostRecords | undefined;
     /**
-     * For `conflict`, and if the database cannot write one key: that key. Empty for other errors.
+     * For `conflict`, and if the database cannot write one key: that key. For `forbidden`: the name that the token's
+     * scope lacks, such as a topic of Publish. Empty for other errors.
      *
      * @generated from field: string key = 8;
      */
@@ -7857,7 +8170,7 @@ declare enum AlarmPhase {
      */
     LATE = 2,
     /**
-     * The alarm rings no more until RetryAlarms.
+     * The alarm rings no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
      *
      * @generated from enum value: ALARM_PHASE_FAILED = 3;
      */
@@ -7921,6 +8234,9 @@ declare const DeliveryKindSchema: GenEnum<DeliveryKind>;
  * Calls that only read accept an `ro` token, among them Claims, Shards, StatePrefixes, AlarmCounts, Alarms, Schedules,
  * ScheduleRuns, SpillFind, SpillFetch, LookUpSharder and BatchReads. Publish, the other batches, and the calls of
  * streams and attachments need `rw`.
+ *
+ * A token with a scope may call only the methods of keys, topics, locks, semaphores and schedules, and Status and
+ * SendToOwner. Any other name fails with `forbidden`: in a batch or feed only that call or item.
  *
  * @generated from service hedgerow.v1.HedgerowService
  */
@@ -8065,6 +8381,26 @@ declare const HedgerowService: GenService<{
         methodKind: "unary";
         input: typeof SendToOwnerRequestSchema;
         output: typeof SendToOwnerResponseSchema;
+    };
+    /**
+     * Like SendToOwner, for a key under a state prefix. Calls with the same key and id take effect once, and all get the
+     * first reply or rejection. A failure is not recorded, and neither is a rejection whose code begins with `hedgerow.`.
+     *
+     * The node retries an unknown outcome once. Retry once more by yourself only if the node itself has failed: with
+     * `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
+     * If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
+     *
+     * - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+     * - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
+     * - `invalid_argument`: the key is under no state prefix.
+     * - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.SendToOwnerOnce
+     */
+    sendToOwnerOnce: {
+        methodKind: "unary";
+        input: typeof SendToOwnerOnceRequestSchema;
+        output: typeof SendToOwnerOnceResponseSchema;
     };
     /**
      * Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
@@ -8535,9 +8871,9 @@ declare const HedgerowService: GenService<{
         output: typeof AlarmsResponseSchema;
     };
     /**
-     * Makes the failed alarms of one page due at once, with no attempts counted. Safe to repeat.
+     * Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
      *
-     * An alarm that changes during the call is skipped.
+     * An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RetryAlarms
      */
@@ -9104,6 +9440,12 @@ type MethodExamples = {
     /**
      * @example
      * const data = new TextEncoder().encode("hello");
+     * const reply = await client.sendToOwnerOnce({ key: "games/7", data, id: "event-1" });
+     */
+    sendToOwnerOnce: Methods["sendToOwnerOnce"];
+    /**
+     * @example
+     * const data = new TextEncoder().encode("hello");
      * for await (const { node, outcome } of client.broadcast({ data })) console.log(node, outcome.case);
      */
     broadcast: Methods["broadcast"];
@@ -9498,5 +9840,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };

@@ -249,6 +249,10 @@ var isText = (given) => typeof given === "string";
 var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
 var TEXT = ["a string", isText];
 var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText)];
+var TTL = [
+  'a text such as "30s", or a number of milliseconds',
+  (given) => isText(given) || isNumber(given)
+];
 var YES_NO = ["true or false", (given) => typeof given === "boolean"];
 var NUMBER = ["a number", isNumber];
 var MILLISECONDS = ["a number of milliseconds", isNumber];
@@ -276,6 +280,7 @@ var KINDS = {
   fromId: TEXT,
   graceMs: MILLISECONDS,
   id: TEXT,
+  idTtl: TTL,
   if: ["an array of { key, version }", isObjectArray],
   ifVersion: TEXT,
   initial: YES_NO,
@@ -319,10 +324,7 @@ var KINDS = {
   token: TEXT,
   topic: TEXT,
   transaction: ["an object with if, put, delete", isObject],
-  ttl: [
-    'a text such as "30s", or a number of milliseconds',
-    (given) => isText(given) || isNumber(given)
-  ],
+  ttl: TTL,
   value: TEXT,
   version: TEXT,
   work: CALLBACK
@@ -334,6 +336,7 @@ var DELETE = [...TRANSACTION, "ifVersion"];
 var LOCK = ["leaseMs", "label"];
 var OPTIONS_OF = {
   call: CALL,
+  sendToOwner: [...CALL, "id", "idTtl"],
   put: [...DELETE, "noAppend", "ttl", "ephemeral"],
   update: [...CALL, "directWrite", "fence", "ttl", "ephemeral"],
   get: [...CALL, "limit"],
@@ -872,6 +875,49 @@ function textOrNull(data) {
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
 
+// src/portable/alarm-policies.ts
+var MAX_NAMED_ALARMS = 16;
+var MAX_OPTION = 2 ** 31 - 1;
+var DEFAULT_PAUSE_MS = { first: 1000, longest: 600000 };
+var POLICY_OPTIONS = ["attempts", "firstPauseMs", "longestPauseMs", "timeoutMs"];
+function isAlarmName(name) {
+  return typeof name === "string" && /^[A-Za-z][\w-]{0,63}$/.test(name);
+}
+function alarmPoliciesOf(what, declared) {
+  if (declared.length > MAX_NAMED_ALARMS)
+    throw usageError(`${what} has ${declared.length} names: give at most ${MAX_NAMED_ALARMS}`);
+  const policies = new Map;
+  for (const alarm of declared) {
+    const name = JSON.stringify(alarm.name.slice(0, 80));
+    if (!isAlarmName(alarm.name)) {
+      const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
+      throw usageError(`${what} has the invalid name ${name}: ${fix}`);
+    }
+    if (policies.has(alarm.name))
+      throw usageError(`${what} has the name ${name} twice: drop one`);
+    policies.set(alarm.name, policyOf(`${what}.${alarm.name}`, alarm));
+  }
+  return policies.size === 0 ? undefined : policies;
+}
+function policyOf(what, alarm) {
+  for (const option of POLICY_OPTIONS) {
+    const value = alarm[option];
+    if (value === undefined || option === "attempts" && value === Infinity)
+      continue;
+    if (!Number.isInteger(value) || value < 1 || value > MAX_OPTION)
+      throw usageError(`${what}.${option} is invalid: give a whole number from 1 to ${MAX_OPTION}`);
+  }
+  const {
+    attempts = Infinity,
+    firstPauseMs = Math.min(DEFAULT_PAUSE_MS.first, alarm.longestPauseMs ?? Infinity),
+    longestPauseMs = Math.max(DEFAULT_PAUSE_MS.longest, firstPauseMs),
+    timeoutMs = DEFAULT_ALARM_TIMEOUT_MS
+  } = alarm;
+  if (firstPauseMs > longestPauseMs)
+    throw usageError(`${what}: the first pause exceeds the longest: correct one of them`);
+  return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
+}
+
 // src/portable/nested-kinds.ts
 class NestedKinds {
   #fields;
@@ -1168,6 +1214,7 @@ var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 var MAX_CONCURRENT_ALARMS = 192;
 var STATE_OPTIONS = [
   "onAlarm",
+  "alarms",
   "alarmTimeoutMs",
   "maxConcurrentAlarms",
   "version",
@@ -1183,11 +1230,12 @@ function checkedKeyState(what, given, initialFields = "required") {
   const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
-  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers);
+  const named = checkedAlarms(`${what}.alarms`, handlers);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers, named.namedHandlers.size);
   const handleMessage = (state, data, step) => handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
-      return { handlers, handleMessage, json, alarmTimeoutMs: null };
+      return { handlers, handleMessage, json, ...named, alarmTimeoutMs: null };
     throw usageError(`${what}.alarmTimeoutMs has no effect without onAlarm: add one, or drop it`);
   }
   if (typeof onAlarm !== "function")
@@ -1197,13 +1245,28 @@ function checkedKeyState(what, given, initialFields = "required") {
     const fix = `give milliseconds above 0, at most ${MAX_ALARM_TIMEOUT_MS}`;
     throw usageError(`${what}.alarmTimeoutMs is invalid: ${fix}`);
   }
-  return { handlers, handleMessage, json, alarmTimeoutMs: Math.ceil(timeoutMs) };
+  return { handlers, handleMessage, json, ...named, alarmTimeoutMs: Math.ceil(timeoutMs) };
 }
-function checkAlarmLimit(what, handlers) {
+function checkedAlarms(what, { alarms = {} }) {
+  if (!isObject(alarms))
+    throw usageError(`${what} is ${kindOf(alarms)}: give an object with a handler for each name`);
+  const namedHandlers = new Map;
+  const declared = [];
+  for (const [name, given] of Object.entries(alarms)) {
+    const alarm = typeof given === "function" ? { run: given } : given;
+    if (!isObject(alarm) || typeof alarm.run !== "function")
+      throw usageError(`${what}.${name} has no handler: give a function, or { run }`);
+    checkOptionNames(`${what}.${name}`, alarm, ["run", ...POLICY_OPTIONS]);
+    namedHandlers.set(name, (state, step) => alarm.run(state, step));
+    declared.push({ ...alarm, name });
+  }
+  return { namedAlarms: alarmPoliciesOf(what, declared), namedHandlers };
+}
+function checkAlarmLimit(what, handlers, names) {
   const { maxConcurrentAlarms: limit, onAlarm } = handlers;
   if (limit === undefined)
     return;
-  if (onAlarm === undefined)
+  if (onAlarm === undefined && names === 0)
     throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
     throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
@@ -1433,52 +1496,86 @@ var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
   handlesAlarm;
+  declared;
   timeMs;
-  change = {};
+  #plain = {};
+  #named = null;
+  #deletes = false;
   #phase = "running";
-  constructor(handlesAlarm, timeMs) {
+  constructor(handlesAlarm, declared, timeMs) {
     this.handlesAlarm = handlesAlarm;
+    this.declared = declared;
     this.timeMs = timeMs;
   }
-  setAlarm(delayMs) {
-    this.#checkMaySetAlarm("setAlarm");
+  get change() {
+    if (this.#deletes)
+      return { delete: true };
+    if (this.#named === null)
+      return this.#plain;
+    return { ...this.#plain, namedAlarms: [...this.#named.values()] };
+  }
+  get setsAlarm() {
+    const sets = ({ alarmInMs }) => alarmInMs !== undefined;
+    return sets(this.#plain) || this.#named !== null && [...this.#named.values()].some(sets);
+  }
+  setAlarm(delayMs, name) {
+    this.#checkMaySetAlarm("setAlarm", name);
     if (!Number.isFinite(delayMs) || delayMs > MAX_ALARM_DELAY_MS) {
       const fix = "give a delay, not a time, in milliseconds and of at most 50 years";
       throw usageError(`setAlarm: the delay is invalid: ${fix}`);
     }
-    this.change = { alarmInMs: Math.max(0, delayMs) };
+    this.#record(name, { alarmInMs: Math.max(0, delayMs) });
   }
-  setAlarmAt(time) {
-    this.#checkMaySetAlarm("setAlarmAt");
+  setAlarmAt(time, name) {
+    this.#checkMaySetAlarm("setAlarmAt", name);
     const alarmAtMs = millisecondsOf(time);
     const delayMs = alarmAtMs - this.timeMs;
     if (!(delayMs <= MAX_ALARM_DELAY_MS))
       throw usageError("setAlarmAt: the time is invalid: give a Date at most 50 years ahead");
-    this.change = { alarmAtMs, alarmInMs: Math.max(0, delayMs) };
+    this.#record(name, { alarmAtMs, alarmInMs: Math.max(0, delayMs) });
   }
-  cancelAlarm() {
+  cancelAlarm(name) {
     this.#checkRunning("cancelAlarm");
-    if (!this.change.delete)
-      this.change = { cancelAlarm: true };
+    if (name !== undefined)
+      this.checkName("cancelAlarm", name);
+    this.#record(name, { cancelAlarm: true });
   }
   delete() {
     this.#checkRunning("delete");
-    this.change = { delete: true };
+    this.#deletes = true;
+  }
+  checkName(method, name) {
+    if (this.declared === undefined || !isAlarmName(name))
+      throw unknownNameError(method, name);
   }
   end() {
     this.#phase = "ended";
   }
-  #checkMaySetAlarm(method) {
+  #record(name, change) {
+    if (name === undefined)
+      this.#plain = change;
+    else
+      this.#named = (this.#named ?? new Map).set(name, { name, ...change });
+  }
+  #checkMaySetAlarm(method, name) {
     this.#checkRunning(method);
-    if (!this.handlesAlarm)
-      throw usageError(`${method}: the state has no onAlarm: add one`);
-    if (this.change.delete)
+    if (name !== undefined && this.declared?.has(name) !== true)
+      throw unknownNameError(method, name);
+    if (name === undefined && !this.handlesAlarm) {
+      const fix = this.declared === undefined ? "add one" : "add one, or give an alarm's name";
+      throw usageError(`${method}: the state has no onAlarm: ${fix}`);
+    }
+    if (this.#deletes)
       throw usageError(`${method}: the step has deleted the key: drop one of the two calls`);
   }
   #checkRunning(method) {
     if (this.#phase === "ended")
       throw usageError(`${method}: the step has ended: call it before the handler returns`);
   }
+}
+function unknownNameError(method, name) {
+  const shown = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : kindOf(name);
+  return usageError(`${method}: no alarm has the name ${shown}: correct it, or add it to alarms`);
 }
 function millisecondsOf(date) {
   const isDate = Object.prototype.toString.call(date) === "[object Date]";
@@ -1506,24 +1603,34 @@ class KeyStateRunner {
   alarmTimeoutMs(prefix) {
     return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
   }
+  namedAlarms(prefix) {
+    return this.#byPrefix.get(prefix)?.namedAlarms;
+  }
   maxConcurrentAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
   async run(request, context) {
-    const { prefix, data, state: stored } = request;
+    const { prefix, data, alarmName, state: stored } = request;
     const keyState = this.#byPrefix.get(prefix);
-    if (keyState === undefined || data === null && keyState.alarmTimeoutMs === null)
-      throw noStepHandlerError(prefix, keyState === undefined ? "handlers" : "onAlarm");
+    if (keyState === undefined)
+      throw noStepHandlerError(prefix, "handlers");
+    const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
+    if (alarmName !== undefined && named === undefined)
+      throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
+    if (data === null && named === undefined && keyState.alarmTimeoutMs === null)
+      throw noStepHandlerError(prefix, "onAlarm");
     const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, timeMs);
+    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, keyState.namedAlarms, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node());
     let returned;
     try {
-      if (data === null)
+      if (named !== undefined)
+        await named(state, step);
+      else if (data === null)
         await handlers.onAlarm?.(state, step);
       else
         returned = await handleMessage(state, data, step, warnings);
@@ -1543,7 +1650,7 @@ class KeyStateRunner {
     if (changed !== undefined) {
       for (const path of objects?.lostFields() ?? [])
         warnings.warnOfReplacedField(context.key, path);
-    } else if (stored === null ? change.alarmInMs !== undefined : json.mayDecodeDifferently(context.key, stored, before))
+    } else if (stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before))
       changed = json.encodeChanged(context.key, state, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
@@ -1552,7 +1659,7 @@ function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
   return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
 }
-function stepOf({ data, alarmAt }, context, calls) {
+function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   return {
     key: context.key,
     attempt: context.attempt,
@@ -1562,19 +1669,26 @@ function stepOf({ data, alarmAt }, context, calls) {
     get time() {
       return new Date(calls.timeMs);
     },
-    alarmTime: data === null || alarmAt === null ? null : new Date(alarmAt),
-    setAlarm: (delayMs) => calls.setAlarm(delayMs),
-    setAlarmAt: (time) => calls.setAlarmAt(time),
-    cancelAlarm: () => calls.cancelAlarm(),
+    alarmTime: data === null && alarmName === undefined || alarmAt === null ? null : new Date(alarmAt),
+    alarmTimeOf(name) {
+      calls.checkName("alarmTimeOf", name);
+      const at = namedAlarmTimes?.get(name);
+      return at === undefined ? null : new Date(at);
+    },
+    setAlarm: (delayMs, name) => calls.setAlarm(delayMs, name),
+    setAlarmAt: (time, name) => calls.setAlarmAt(time, name),
+    cancelAlarm: (name) => calls.cancelAlarm(name),
     delete: () => calls.delete()
   };
 }
 
 // src/testing/memory-key.ts
+var PLAIN = "";
+
 class MemoryKey {
   options;
   stored;
-  alarm = null;
+  #alarms = new Map;
   #runner;
   #lastStep = Promise.resolve();
   constructor(options) {
@@ -1587,6 +1701,15 @@ class MemoryKey {
       logger: stderrLogger
     });
   }
+  alarmOf(name = PLAIN) {
+    return this.#alarms.get(name) ?? null;
+  }
+  alarmTimeOf(name) {
+    if (this.options.keyState.namedAlarms?.has(name) !== true)
+      throw new TypeError(`alarmTimeOf: no alarm has the name ${JSON.stringify(name)}: correct it`);
+    const alarm = this.alarmOf(name);
+    return alarm && new Date(alarm.at);
+  }
   decode() {
     return this.options.keyState.json.decode(this.options.key, this.stored);
   }
@@ -1594,39 +1717,58 @@ class MemoryKey {
     const { key, clock } = this.options;
     checkBytes("message", data, MAX_MESSAGE_BYTES);
     return await this.#inTurn(async () => {
-      if (order === "due alarm first" && this.alarm !== null && this.alarm.at <= clock.nowMs()) {
-        await this.#ring(this.alarm).catch((error) => stderrLogger.warn("a due alarm has failed", { key, ...errorFields(error) }));
+      const dueBy = order === "due alarm first" ? clock.nowMs() : -Infinity;
+      for (const { name } of this.#inOrder().filter(({ at }) => at <= dueBy)) {
+        const alarm = this.alarmOf(name);
+        if (alarm === null || alarm.at > clock.nowMs())
+          continue;
+        await this.#ring(alarm).catch((error) => stderrLogger.warn("a due alarm has failed", { key, ...errorFields(error) }));
       }
-      return await this.#step(data, 1);
+      return await this.#step(data, null);
     });
   }
-  ringAlarm() {
+  ringAlarm(name) {
     return this.#inTurn(async () => {
-      if (this.alarm !== null)
-        return await this.#ring(this.alarm);
-      const problem = `the key ${JSON.stringify(this.options.key)} has no alarm`;
+      const alarm = name === undefined ? this.#inOrder()[0] : this.alarmOf(name);
+      if (alarm)
+        return await this.#ring(alarm);
+      const named = name === undefined ? "" : ` ${JSON.stringify(name)}`;
+      const problem = `the key ${JSON.stringify(this.options.key)} has no alarm${named}`;
       throw new import_node.HedgerowError("not_found", `${problem}: send a message that sets one`);
     });
   }
   async #ring(alarm) {
     this.options.clock.reach(alarm.at);
-    await this.#step(null, ++alarm.attempts);
+    alarm.attempts++;
+    await this.#step(null, alarm);
+  }
+  #inOrder() {
+    return [...this.#alarms.values()].sort((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
   }
   #inTurn(step) {
     const result = this.#lastStep.then(step);
     this.#lastStep = result.catch(() => {});
     return result;
   }
-  async #step(data, attempt) {
+  async #step(data, firing) {
     const { prefix, key, clock } = this.options;
-    const alarmAt = this.alarm?.shownAt ?? null;
-    const request = { prefix, state: this.stored, data, alarmAt, timeMs: clock.nowMs() };
+    const named = this.#inOrder().filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
+    const request = {
+      prefix,
+      state: this.stored,
+      data,
+      alarmName: firing?.name || undefined,
+      alarmAt: this.alarmOf()?.shownAt ?? null,
+      namedAlarmTimes: new Map(named.map(({ name, shownAt }) => [name, shownAt])),
+      timeMs: clock.nowMs()
+    };
+    const attempt = firing?.attempts ?? 1;
     const { signal } = new AbortController;
     try {
       const outcome = await this.#runner.run(request, { key, attempt, signal });
       checkBytes("reply", outcome.reply, MAX_MESSAGE_BYTES);
-      if (data === null)
-        this.alarm = null;
+      if (firing !== null)
+        this.#alarms.delete(firing.name);
       this.#commit(outcome);
       return outcome.reply;
     } catch (cause) {
@@ -1643,14 +1785,29 @@ class MemoryKey {
     const stored = this.stored === null ? null : parseJsonObject(this.stored);
     return versionOfFields(stored) > this.options.keyState.json.version;
   }
-  #commit({ state, alarmInMs: inMs, alarmAtMs, cancelAlarm, delete: deletes }) {
+  #commit(outcome) {
+    this.stored = outcome.delete ? null : outcome.state ?? this.stored;
+    if (outcome.delete)
+      this.#alarms.clear();
+    this.#changeAlarm(PLAIN, outcome);
+    for (const change of outcome.namedAlarms ?? [])
+      this.#changeAlarm(change.name, change);
+  }
+  #changeAlarm(name, { alarmInMs: inMs, alarmAtMs, cancelAlarm }) {
     const { clock } = this.options;
-    this.stored = deletes ? null : state ?? this.stored;
-    if (inMs !== undefined) {
-      const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
-      this.alarm = { inMs, at, shownAt: alarmAtMs ?? clock.shownMs() + inMs, attempts: 0 };
-    } else if (deletes || cancelAlarm)
-      this.alarm = null;
+    if (cancelAlarm)
+      this.#alarms.delete(name);
+    if (inMs === undefined)
+      return;
+    const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
+    const attempts = name !== PLAIN && inMs === 0 ? this.alarmOf(name)?.attempts ?? 0 : 0;
+    this.#alarms.set(name, {
+      name,
+      inMs,
+      at,
+      shownAt: alarmAtMs ?? clock.shownMs() + inMs,
+      attempts
+    });
   }
 }
 function missingNode() {
@@ -1711,7 +1868,8 @@ function offlineActor(declaration, options = {}) {
       return memory.stored;
     },
     get alarmTime() {
-      return memory.alarm && new Date(memory.alarm.at);
+      const alarm = memory.alarmOf();
+      return alarm && new Date(alarm.at);
     },
     get time() {
       return new Date(clock.nowMs());
@@ -1720,7 +1878,8 @@ function offlineActor(declaration, options = {}) {
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
-    ringAlarm: () => memory.ringAlarm()
+    ringAlarm: (name) => memory.ringAlarm(name),
+    alarmTimeOf: (name) => memory.alarmTimeOf(name)
   };
 }
 function storedOf({ state, stored }, version) {
@@ -1754,7 +1913,7 @@ function offlineKey(handlers, options = {}) {
       return memory.stored === null ? null : memory.decode();
     },
     get alarmInMs() {
-      return memory.alarm?.inMs ?? null;
+      return memory.alarmOf()?.inMs ?? null;
     },
     get time() {
       return new Date(clock.nowMs());
@@ -1768,7 +1927,8 @@ function offlineKey(handlers, options = {}) {
       const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
       return await memory.send(bytes, "ignore alarm");
     },
-    ringAlarm: () => memory.ringAlarm()
+    ringAlarm: (name) => memory.ringAlarm(name),
+    alarmTimeOf: (name) => memory.alarmTimeOf(name)
   };
 }
 // src/testing/start-node.ts

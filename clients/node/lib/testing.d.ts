@@ -33,7 +33,7 @@ interface OfflineActorOptions<State> {
 }
 /** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
 interface OfflineActor<State, Methods> {
-    /** The actor's methods, with a caller's results and errors. As on a node, a call first fires a due alarm. */
+    /** The actor's methods, with a caller's results and errors. As on a node, a call first fires the due alarms. */
     readonly call: ActorCalls<Methods>;
     /** A copy of the state; the initial state if none is stored. */
     readonly state: State;
@@ -51,13 +51,20 @@ interface OfflineActor<State, Methods> {
      */
     advance(ms: number): void;
     /**
-     * Moves the time to that of the alarm, if that is later, and runs `onAlarm`. Throws `not_found` without an alarm. After
+     * Fires the first alarm, or that of `name`, and moves the time forward to it. Throws `not_found` without an alarm. After
      * `handler_failed` the alarm stays.
      *
      * @example
      * await auction.ringAlarm();
      */
-    ringAlarm(): Promise<void>;
+    ringAlarm(name?: string): Promise<void>;
+    /**
+     * Time of a pending named alarm; null if there is none.
+     *
+     * @example
+     * console.log(auction.alarmTimeOf("remind"));
+     */
+    alarmTimeOf(name: string): Date | null;
 }
 /**
  * Returns an actor for unit tests, which needs no node. Its calls, results and state pass through JSON, as on a node.
@@ -101,13 +108,20 @@ interface OfflineKey<State extends object> {
      */
     send(data: Bytes): Promise<Uint8Array>;
     /**
-     * Runs `onAlarm`, and stores its changes. Throws `not_found` without an alarm. After `handler_failed` the alarm stays, and
-     * the next call is its next attempt.
+     * Fires the first alarm, or that of `name`, and stores its changes. Throws `not_found` without an alarm. After
+     * `handler_failed` the alarm stays, and the next call is its next attempt.
      *
      * @example
      * await game.ringAlarm();
      */
-    ringAlarm(): Promise<void>;
+    ringAlarm(name?: string): Promise<void>;
+    /**
+     * Time of a pending named alarm; null if there is none.
+     *
+     * @example
+     * console.log(game.alarmTimeOf("forfeit"));
+     */
+    alarmTimeOf(name: string): Date | null;
 }
 /**
  * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so

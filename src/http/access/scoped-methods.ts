@@ -78,7 +78,7 @@ export const SCOPED_METHODS: {
     name: (scope, name) =>
       name
         ? lockRefusal(scope, "read", name)
-        : scope.refusalError("list all locks and semaphores", "give the name of one"),
+        : scope.refusalError("list all locks and semaphores", "name one, as with --name"),
   },
   revokeLock: { name: (scope, name) => lockRefusal(scope, "write", name) },
   revokePermit: { name: writes },
@@ -144,7 +144,7 @@ export function itemRefusal(scope: Scope, request: ItemRequest): HedgerowError |
 export function closedError(scope: Scope, path: string): HedgerowError {
   // Clients take a `forbidden` with the whole path of some methods for the response of an older node.
   const call = path.replace(`/${HedgerowService.typeName}/`, "");
-  return scope.refusalError(`call ${call}`, "use a token that the node lists as rw or ro");
+  return scope.refusalError(`call ${call}`, "use a token that the node lists as rw");
 }
 
 /** A unary response without the parts that belong to others. */

@@ -108,7 +108,7 @@ test("commands work within a token's scope, and doctor reports a token file that
     ["put other/a value", 'write "other/a"'],
     ["keys", "read all names"],
     ["locks", "list all locks"],
-    ["export --prefix shop/", "call StatePrefixes: use a token that the node lists as rw or ro"],
+    ["export --prefix shop/", "call StatePrefixes: use a token that the node lists as rw"],
     ["doctor", "read the nodes' reports"],
   ] as const) {
     const stderr = expect.stringContaining(`the scope shop may not ${refused}`);

@@ -222,7 +222,7 @@ function alarmItem(alarm: AlarmJson): HTMLLIElement {
 
 function retryAction(prefix: string): PageAction {
   const effect =
-    "Failed and retrying alarms ring at once, the failed ones with new attempts. Repair the cause first.";
+    "Failed and retrying alarms fire at once, the failed ones with new attempts. Repair the cause first.";
   return {
     question: `Retry the failed alarms of ${prefix}?`,
     details: [element("p", {}, effect)],

@@ -36,6 +36,8 @@ import type { LogClock } from "./log-clock.ts";
 const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
 /** A write up to this size may overtake larger ones of other keys. */
 const SMALL_WRITE_BYTES = 16 * 1024;
+/** Limit of bytes for the batches that follow an overtaking, and their number. The next small write waits for one of them. */
+const SHORT_BATCHES = { bytes: 1024 * 1024, count: 16 } as const;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
 /** Target rate of background writes. With a distant replica each commit takes more of them, unless rows are slow. */
@@ -113,6 +115,7 @@ export class Committer {
   #isFlushing = false;
   /** Whether the last batch has reached its limit of bytes. */
   #wasFull = false;
+  #shortBatchesLeft = 0;
   /** Durations of the last batches, newest first. */
   readonly #lastBatchesMs: number[] = [0];
   readonly #deadlines: Deadlines<QueuedWrite>;
@@ -196,11 +199,18 @@ export class Committer {
 
   /** After a full batch, small writes get their own batch. A backlog of large values then delays them by one commit. */
   #takeBatch(): QueuedWrite[] {
-    const small = this.#wasFull ? this.#takeWrites(largeWriteFilter()) : [];
-    return small.length > 0 ? small : this.#takeWrites(null);
+    const small = this.#wasFull ? this.#takeWrites(BATCH.bytes, largeWriteFilter()) : [];
+    if (small.length > 0) {
+      this.#shortBatchesLeft = SHORT_BATCHES.count;
+      return small;
+    }
+    return this.#takeWrites(this.#shortBatchesLeft-- > 0 ? SHORT_BATCHES.bytes : BATCH.bytes, null);
   }
 
-  #takeWrites(mustWait: ((queued: QueuedWrite) => boolean) | null): QueuedWrite[] {
+  #takeWrites(
+    maxBytes: number,
+    mustWait: ((queued: QueuedWrite) => boolean) | null,
+  ): QueuedWrite[] {
     const takenOfKey =
       this.options.format.versionsPerKey === "any" ? null : new Map<string, number>();
     const batch: QueuedWrite[] = [];
@@ -222,12 +232,12 @@ export class Committer {
       if (queued.background !== null) rowsLeft[queued.background] -= queued.rows.length;
       items += queued.rows.length + queued.write.conditions.length;
       bytes += queued.bytes;
-      if (batch.length > 0 && (items > BATCH.items || bytes > BATCH.bytes)) break;
+      if (batch.length > 0 && (items > BATCH.items || bytes > maxBytes)) break;
       takenOfKey?.set(key, taken + 1);
       batch.push(queued);
     }
     this.#queue = skipped.concat(this.#queue.slice(batch.length + skipped.length));
-    this.#wasFull = mustWait === null && bytes > BATCH.bytes;
+    this.#wasFull = mustWait === null && bytes > maxBytes;
     return batch;
   }
 

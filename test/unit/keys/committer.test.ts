@@ -141,19 +141,20 @@ test("a commit has at most 4 MiB", async () => {
 
 test("behind a backlog of large values small writes get every other commit, but overtake no write of their key", async () => {
   const { batches, put, pass, answer } = start();
-  for (const id of ["a", "b", "c"]) put(id.repeat(3_000_000), { id, key: id });
+  for (const id of ["a", "a2", "b", "c"]) put(id.padEnd(2_000_000, "."), { id, key: id });
   put("small");
   put("newer", { key: "c" });
   await pass(0);
   await answer();
   put("late");
-  for (let i = 0; i < 3; i++) await answer();
-  expect(batches.map((values) => values.map((value) => value.slice(0, 5)))).toEqual([
-    ["aaaaa"],
+  for (let i = 0; i < 4; i++) await answer();
+  expect(batches.map((values) => values.map((value) => value.split(".", 1)[0]))).toEqual([
+    ["a", "a2"],
     ["small"],
-    ["bbbbb"],
+    ["b"], // a short batch, since small writes are about
     ["late"],
-    ["ccccc", "newer"],
+    ["c"],
+    ["newer"],
   ]);
 });
 
